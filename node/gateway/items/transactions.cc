@@ -76,13 +76,19 @@ absl::Status ReadCommon(const dom::object& action, Expressions& expressions, Wri
 
 // FailedPrecondition: the key does not match the table's schema, or a value is empty or too long.
 template <class Write>
-absl::Status ReadKeyOf(const dom::object& action, const api::Table& table, Write& write) {
+absl::Status ReadKeyOf(const dom::object& action, const api::Table& table, Write& write,
+                       Mismatch& mismatch) {
   auto attributes = ReadItem(*Find(action, "Key"));
   if (!attributes.ok()) return attributes.status();
   auto key = KeyOf(*attributes, table);
-  if (!key.ok()) return key.status();
+  if (!key.ok()) {
+    mismatch = Mismatch::kKey;
+    return key.status();
+  }
   write.mutable_key()->Swap(&*key);
-  return Suspect(model::EncodeKey(table, write.key()).status());
+  const absl::Status bad = model::EncodeKey(table, write.key()).status();
+  if (!bad.ok()) mismatch = MismatchOf(write.key());
+  return Suspect(bad);
 }
 
 // Everything that needs no table.
@@ -105,17 +111,23 @@ absl::Status ReadAction(std::string_view kind, const dom::object& action, Expres
   return status.ok() ? expressions.Close() : status;
 }
 
-absl::Status ReadByTable(const dom::object& action, const api::Table& table,
-                         api::TransactItem& to) {
-  if (to.has_delete_()) return ReadKeyOf(action, table, *to.mutable_delete_());
-  if (to.has_check()) return ReadKeyOf(action, table, *to.mutable_check());
-  if (to.has_put()) return CheckKeyOf(to.put().item(), table);
-  absl::Status bad = ReadKeyOf(action, table, *to.mutable_update());
-  if (bad.ok()) bad = Suspect(expression::ValidateUpdate(table, to.update().update()));
-  return bad.ok() ? CheckUpdateOf(to.update().update(), table) : bad;
+absl::Status ReadByTable(const dom::object& action, const api::Table& table, api::TransactItem& to,
+                         Mismatch& mismatch) {
+  if (to.has_delete_()) return ReadKeyOf(action, table, *to.mutable_delete_(), mismatch);
+  if (to.has_check()) return ReadKeyOf(action, table, *to.mutable_check(), mismatch);
+  if (to.has_update()) {
+    absl::Status bad = ReadKeyOf(action, table, *to.mutable_update(), mismatch);
+    if (bad.ok()) bad = Suspect(expression::ValidateUpdate(table, to.update().update()));
+    if (!bad.ok()) return bad;
+  }
+  absl::Status bad = to.has_put() ? CheckKeyOf(to.put().item(), table)
+                                  : CheckUpdateOf(to.update().update(), table);
+  if (absl::IsFailedPrecondition(bad)) mismatch = MismatchOf(to, table);
+  return bad;
 }
 
-absl::Status ReadWrite(Call& call, const dom::element& json, api::TransactItem& to) {
+absl::Status ReadWrite(Call& call, const dom::element& json, api::TransactItem& to,
+                       Mismatch& mismatch) {
   auto action = ActionOf(json);
   if (!action.ok()) return action.status();
   const auto& [kind, parameters] = *action;
@@ -125,34 +137,23 @@ absl::Status ReadWrite(Call& call, const dom::element& json, api::TransactItem& 
   absl::Status bad = ReadAction(kind, parameters, *expressions, to);
   if (!bad.ok()) return bad;
   auto table = call.Table(to.table());
-  return table.ok() ? ReadByTable(parameters, **table, to) : table.status();
+  return table.ok() ? ReadByTable(parameters, **table, to, mismatch) : table.status();
 }
 
-// Reads the items into `request`. A mistake in one of them is an error of the whole call.
+// Reads the items into `request`. Any mistake but a mismatch is an error of the whole call.
 template <class Request, class Item>
-absl::Status ReadItems(Call& call, Request& request,
-                       absl::Status (*read)(Call&, const dom::element&, Item&)) {
+absl::Status ReadItems(Call& call, Request& request, Mismatches& mismatches,
+                       absl::Status (*read)(Call&, const dom::element&, Item&, Mismatch&)) {
   GrowingRequest growing(kClientFrameLimitBytes);
   for (const dom::element json : ArrayOf(*Find(call.parameters, "TransactItems"))) {
     Item& item = *request.add_items();
-    absl::Status bad = read(call, json, item);
+    Mismatch mismatch = Mismatch::kNone;
+    absl::Status bad = read(call, json, item, mismatch);
+    bad = mismatches.Note(call, request.items_size() - 1, mismatch, std::move(bad));
     if (bad.ok()) bad = growing.Add(item);
     if (!bad.ok()) return bad;
   }
   return absl::OkStatus();
-}
-
-api::Key KeyOfAction(const api::TransactItem& item, const api::Table& table) {
-  if (item.has_update()) return item.update().key();
-  if (item.has_delete_()) return item.delete_().key();
-  if (item.has_check()) return item.check().key();
-  const std::string& put = item.put().item();
-  api::Key key;
-  key.set_partition(std::string(model::FindEncoded(put, table.partition_key().name())));
-  if (!table.sort_key().name().empty()) {
-    key.set_sort(std::string(model::FindEncoded(put, table.sort_key().name())));
-  }
-  return key;
 }
 
 // A read of the transaction's items that returns little besides its capacity.
@@ -204,7 +205,8 @@ HttpResponse TransactWritten(const Answer& answer, WantsCapacity wants, int item
 
 // ------------------------------------------------------------------------ reads
 
-absl::Status ReadGet(Call& call, const dom::element& json, api::TransactGetItem& to) {
+absl::Status ReadGet(Call& call, const dom::element& json, api::TransactGetItem& to,
+                     Mismatch& mismatch) {
   const dom::object get = ObjectOf(*Find(ObjectOf(json), "Get"));
   to.set_table(std::string(TextOf(get, "TableName")));
   auto expressions = Expressions::Open(get, {"ProjectionExpression"}, {});
@@ -213,7 +215,7 @@ absl::Status ReadGet(Call& call, const dom::element& json, api::TransactGetItem&
   if (bad.ok()) bad = expressions->Close();
   if (!bad.ok()) return bad;
   auto table = call.Table(to.table());
-  return table.ok() ? ReadKeyOf(get, **table, to) : table.status();
+  return table.ok() ? ReadKeyOf(get, **table, to, mismatch) : table.status();
 }
 
 // The items of a transactional read, for AnswerWithList.
@@ -269,6 +271,44 @@ Error CancelledByConflicts(int items) {
   return Cancelled(reasons);
 }
 
+absl::Status Mismatches::Note(const Call& call, int place, Mismatch mismatch,
+                              absl::Status checked) {
+  if (mismatch == Mismatch::kNone || call.restart) return checked;
+  messages_.emplace_back(place, ErrorOf(checked).message);
+  if (mismatch == Mismatch::kKey) lacks_key_ = true;
+  return absl::OkStatus();
+}
+
+bool Mismatches::CancelledHere(Call& call, int items) const {
+  if (!lacks_key_) return false;
+  Reasons reasons;
+  while (reasons.size() < items) reasons.Add();
+  WriteTo(reasons);
+  call.TakeEnd()(Render(Cancelled(reasons)));
+  return true;
+}
+
+Core::Done Mismatches::Reporting(Core::Done done) const {
+  if (messages_.empty()) return done;
+  return [all = *this, done = std::move(done)](Answer answer) mutable {
+    if (answer.reply.code() == api::TRANSACTION_CANCELLED) {
+      all.WriteTo(*answer.reply.mutable_transact_write()->mutable_reasons());
+    }
+    done(std::move(answer));
+  };
+}
+
+void Mismatches::WriteTo(Reasons& reasons) const {
+  // A later try of the call may still run, so the answer must stay a throttle.
+  if (client::internal::OnlyReason(reasons, api::OVERLOADED) != nullptr) return;
+  for (const auto& [place, message] : messages_) {
+    if (place >= reasons.size()) continue;
+    reasons[place].set_code(api::INVALID);
+    reasons[place].set_message(message);
+    reasons[place].clear_item();
+  }
+}
+
 void SendTransactWrite(Call& call, api::TransactWriteRequest request, Core::Done done) {
   request.set_return_capacity(WantsCapacityOf(call) != WantsCapacity::kNone);
   request.set_token(std::string(call.Text("ClientRequestToken")));
@@ -314,14 +354,17 @@ const Shape& TransactGetItemsShape() {
 absl::Status TransactWriteItems(Call& call) {
   api::TransactWriteRequest request;
   const WantsCapacity wants = WantsCapacityOf(call);
-  if (absl::Status bad = ReadItems(call, request, ReadWrite); !bad.ok()) return bad;
+  Mismatches mismatches;
+  if (absl::Status bad = ReadItems(call, request, mismatches, ReadWrite); !bad.ok()) return bad;
   const int items = request.items_size();
+  if (mismatches.CancelledHere(call, items)) return absl::OkStatus();
   ItemCollections collections(call, ItemCollections::Form::kByTable);
   for (const api::TransactItem& item : request.items()) collections.Add(item);
-  SendTransactWrite(call, std::move(request),
-                    [wants, items, end = collections.TakeEnd()](Answer answer) mutable {
-                      end(TransactWritten(answer, wants, items));
-                    });
+  SendTransactWrite(
+      call, std::move(request),
+      mismatches.Reporting([wants, items, end = collections.TakeEnd()](Answer answer) mutable {
+        end(TransactWritten(answer, wants, items));
+      }));
   return absl::OkStatus();
 }
 
@@ -330,8 +373,10 @@ absl::Status TransactGetItems(Call& call) {
   request.set_fresh(api::FRESH_IF_SET);
   const WantsCapacity wants = WantsCapacityOf(call);
   request.set_return_capacity(wants != WantsCapacity::kNone);
-  if (absl::Status bad = ReadItems(call, request, ReadGet); !bad.ok()) return bad;
+  Mismatches mismatches;
+  if (absl::Status bad = ReadItems(call, request, mismatches, ReadGet); !bad.ok()) return bad;
   const int items = request.items_size();
+  if (mismatches.CancelledHere(call, items)) return absl::OkStatus();
   client::internal::RunTransactGet(
       call.core, std::move(request), 0,
       [wants, items, slicer = call.slicer, end = call.TakeEnd()](Answer answer) mutable {

@@ -6,8 +6,10 @@
 
 #include "node/gateway/wire/values.h"
 #include "partition/expression/evaluate.h"
+#include "partition/expression/rules.h"
 #include "partition/model/codec.h"
 #include "partition/model/index.h"
+#include "partition/model/key.h"
 #include "partition/model/key_schema.h"
 
 namespace fastpath::node::gateway {
@@ -106,6 +108,16 @@ std::string IndexedConstantsOf(const api::UpdateTree& update, const api::Table& 
   return model::EncodeItem(constants);
 }
 
+bool MistypesIndexKey(std::string_view item, const api::Table& table) {
+  const auto mistyped = [&](const api::KeyAttribute* key) {
+    const std::string_view value = model::FindEncoded(item, key->name());
+    return !value.empty() && expression::TypeOf(value) != model::KeyModelType(key->type());
+  };
+  return std::ranges::any_of(table.indexes(), [&](const api::Index& index) {
+    return std::ranges::any_of(model::KeySchema(index).All(), mistyped);
+  });
+}
+
 }  // namespace
 
 absl::Status CheckUpdateOf(const api::UpdateTree& update, const api::Table& table) {
@@ -121,6 +133,36 @@ absl::Status CheckUpdateOf(const api::UpdateTree& update, const api::Table& tabl
   // Only the group knows whether the update repeats an invalid index key that a source has given.
   if (table.indexes().empty() || table.fence_space() != 0) return absl::OkStatus();
   return Suspect(model::CheckIndexKeys(table, IndexedConstantsOf(update, table)));
+}
+
+Mismatch MismatchOf(const api::TransactItem& write, const api::Table& table) {
+  if (write.has_put() && !model::KeyOfItem(table, write.put().item()).ok()) {
+    return MismatchOf(KeyOfAction(write, table));
+  }
+  const bool mistyped =
+      write.has_put() ? MistypesIndexKey(write.put().item(), table)
+                      : MistypesIndexKey(IndexedConstantsOf(write.update().update(), table), table);
+  return mistyped ? Mismatch::kIndexKey : Mismatch::kNone;
+}
+
+Mismatch MismatchOf(const api::Key& key) {
+  const auto is_empty = [](const std::string& value) {
+    return !value.empty() && model::EncodedValueSizeBytes(value) == 0;
+  };
+  return is_empty(key.partition()) || is_empty(key.sort()) ? Mismatch::kNone : Mismatch::kKey;
+}
+
+api::Key KeyOfAction(const api::TransactItem& item, const api::Table& table) {
+  if (item.has_update()) return item.update().key();
+  if (item.has_delete_()) return item.delete_().key();
+  if (item.has_check()) return item.check().key();
+  const std::string& put = item.put().item();
+  api::Key key;
+  key.set_partition(std::string(model::FindEncoded(put, table.partition_key().name())));
+  if (!table.sort_key().name().empty()) {
+    key.set_sort(std::string(model::FindEncoded(put, table.sort_key().name())));
+  }
+  return key;
 }
 
 }  // namespace fastpath::node::gateway

@@ -11,4 +11,18 @@ namespace fastpath::node::gateway {
 // into no item. FailedPrecondition: the update gives an index key an invalid value.
 absl::Status CheckUpdateOf(const api::UpdateTree& update, const api::Table& table);
 
+// DynamoDB cancels a transaction for these mistakes, and refuses it for all others.
+enum class Mismatch {
+  kNone,
+  kKey,       // The item's key is missing, mistyped or too long.
+  kIndexKey,  // An index key has the wrong type.
+};
+// For a put or update that CheckKeyOf or CheckUpdateOf has refused with FailedPrecondition.
+Mismatch MismatchOf(const api::TransactItem& write, const api::Table& table);
+// For a key that model::EncodeKey has refused.
+Mismatch MismatchOf(const api::Key& key);
+
+// The key of an action, valid or not.
+api::Key KeyOfAction(const api::TransactItem& item, const api::Table& table);
+
 }  // namespace fastpath::node::gateway

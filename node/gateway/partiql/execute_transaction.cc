@@ -26,6 +26,7 @@ struct TransactionPlan {
   api::TransactGetRequest get;  // Only one of the two has items.
   api::TransactWriteRequest write;
   GrowingRequest growing{kClientFrameLimitBytes};
+  Mismatches mismatches;
   TransactionOutline outline;
 };
 
@@ -37,8 +38,14 @@ absl::Status AddStatement(Call& call, const dom::object& asked, TransactionPlan&
     return absl::InvalidArgumentError(
         "Read and write statements cannot be mixed in one transaction");
   }
-  auto plan = PlanItemOf(call, asked, *std::move(statement));
+  absl::Status mistyped;
+  auto plan = PlanItemOf(call, asked, *std::move(statement), &mistyped);
   if (!plan.ok()) return plan.status();
+  if (!mistyped.ok()) {
+    absl::Status bad =
+        to.mismatches.Note(call, to.write.items_size(), Mismatch::kIndexKey, mistyped);
+    if (!bad.ok()) return bad;
+  }
   to.outline.tables.push_back(plan->action.table());
   if (!reads) {
     if (plan->action.has_put()) to.outline.inserts.push_back(to.write.items_size());
@@ -121,7 +128,7 @@ absl::Status ExecuteTransaction(Call& call) {
     client::internal::RunTransactGet(call.core, std::move(plan.get), 0, std::move(done));
     return absl::OkStatus();
   }
-  SendTransactWrite(call, std::move(plan.write), std::move(done));
+  SendTransactWrite(call, std::move(plan.write), plan.mismatches.Reporting(std::move(done)));
   return absl::OkStatus();
 }
 

@@ -61,7 +61,8 @@ absl::StatusOr<Statement> ReadStatement(const dom::object& asked, bool in_transa
   return statement;
 }
 
-absl::StatusOr<ItemPlan> PlanItemOf(Call& call, const dom::object& asked, Statement statement) {
+absl::StatusOr<ItemPlan> PlanItemOf(Call& call, const dom::object& asked, Statement statement,
+                                    absl::Status* mistyped) {
   const auto table = call.Table(statement.table);
   if (!table.ok()) return table.status();
   auto plan = PlanItem(std::move(statement), **table,
@@ -70,6 +71,10 @@ absl::StatusOr<ItemPlan> PlanItemOf(Call& call, const dom::object& asked, Statem
   const api::TransactItem& action = plan->action;
   absl::Status bad = action.has_put() ? CheckKeyOf(action.put().item(), **table)
                                       : CheckUpdateOf(action.update().update(), **table);
+  if (mistyped != nullptr && absl::IsFailedPrecondition(bad) &&
+      MismatchOf(action, **table) == Mismatch::kIndexKey) {
+    *mistyped = std::exchange(bad, absl::OkStatus());
+  }
   if (!bad.ok()) return bad;
   return plan;
 }

@@ -24,7 +24,9 @@ inline constexpr char kDuplicateItemMessage[] = "Duplicate primary key exists in
 Shape StatementShape(std::vector<Member> own);
 // `asked` has that shape.
 absl::StatusOr<Statement> ReadStatement(const dom::object& asked, bool in_transaction);
-absl::StatusOr<ItemPlan> PlanItemOf(Call& call, const dom::object& asked, Statement statement);
+// A transaction passes `mistyped`. It takes the error for an index key of the wrong type.
+absl::StatusOr<ItemPlan> PlanItemOf(Call& call, const dom::object& asked, Statement statement,
+                                    absl::Status* mistyped = nullptr);
 
 // The request for a put, update or delete. `place`: as for Call::Identify.
 api::Request WriteRequestOf(const Call& call, api::TransactItem action, uint64_t place);

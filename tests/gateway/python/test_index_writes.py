@@ -2,8 +2,8 @@
 
 import re
 
-from harness import GatewayTest, call, cases, item, unique
-from indexes import index, indexed_table
+from harness import GatewayTest, call, cases, item, unique, wait_for
+from indexes import defined, index, indexed_table
 
 METRICS = dict(ReturnItemCollectionMetrics="SIZE")
 CAPACITY = dict(ReturnConsumedCapacity="INDEXES")
@@ -42,8 +42,22 @@ class IndexWrites(GatewayTest):
                 write()
         for action in (dict(Put=bad), dict(Update=update)):
             answer = call("TransactWriteItems", dict(TransactItems=[dict(Put=good), action]))
-            self.check_refused(answer, "ValidationException", re.compile(message))
+            if isinstance(kind, str):
+                self.check_refused(answer, "ValidationException", re.compile(message))
+            else:
+                self.check_refused(answer, "TransactionCanceledException", re.compile(r"\[None, ValidationError\]"))
+                self.assertIn(message, answer.json["CancellationReasons"][1]["Message"])
         self.assertEqual([self.get(self.name, p=self.p, s=s) for s in (1, 2)], [None, None])
+
+    def test_a_new_index_does_not_cancel_the_repeat_of_a_committed_transaction(self) -> None:
+        name = indexed_table(keys="p")
+        put = dict(TableName=name, Item=item(p="a", kind=1), ConditionExpression="attribute_not_exists(p)")
+        asked = dict(TransactItems=[dict(Put=put)], ClientRequestToken=unique())
+        self.db.transact_write_items(**asked)
+        self.db.update_table(TableName=name, AttributeDefinitions=defined("kind"),
+                             GlobalSecondaryIndexUpdates=[dict(Create=index("by_kind", "kind"))])
+        wait_for(lambda: "[ValidationError]" in call("TransactWriteItems", dict(asked, ClientRequestToken=unique())).message)
+        self.assertEqual(call("TransactWriteItems", asked).status, 200)
 
     def shares(self, answer):
         """The units of the table, the local and the global index."""

@@ -1,11 +1,12 @@
 """Requests that are invalid whatever the table holds, in every way to send them. None may write anything.
 
-They are a ValidationException. A batch of statements has that error for each statement, as in DynamoDB.
+They are a ValidationException. As in DynamoDB, a batch of statements has that error for each statement, and some mistakes in
+keys cancel a transaction instead.
 """
 
 from typing import Any
 
-from harness import GatewayTest, call, cases, item, value
+from harness import Answer, GatewayTest, call, cases, item, value
 from indexes import index, indexed_table
 
 Json = dict[str, Any]
@@ -13,6 +14,7 @@ Json = dict[str, Any]
 KEY = item(p="a", s=1)
 ONE = {"N": "1"}
 FAILS = "attribute_exists(absent)"
+CANCELS = True
 
 
 def nested(levels: int) -> Json:
@@ -24,10 +26,11 @@ BAD_VALUES = dict(
     member_twice={"NS": ["1", "1.0"]}, no_type={}, two_types={"S": "a", "N": "1"}, null={"NULL": False}, deep=nested(33),
     nameless={"M": {"": ONE}})
 BAD_KEYS = dict(
-    missing=item(p="a"), none={}, type=item(p=1, s=1), list=item(p="a", s=[1]), empty=item(p="", s=1), long=item(p="x" * 2049, s=1),
-    number={**KEY, "s": {"N": "one"}})
+    missing=(item(p="a"), CANCELS), none=({}, CANCELS), type=(item(p=1, s=1), CANCELS), list=(item(p="a", s=[]), CANCELS),
+    long=(item(p="x" * 2049, s=1), CANCELS), empty=item(p="", s=1), number={**KEY, "s": {"N": "one"}})
 BAD_INDEX_KEYS = dict(
-    type=("kind", ONE), null=("kind", value(None)), local_type=("note", ONE), empty=("kind", value("")), empty_binary=("tag", {"B": ""}),
+    type=("kind", ONE, CANCELS), null=("kind", value(None), CANCELS), local_type=("note", ONE, CANCELS),
+    empty=("kind", value("")), empty_binary=("tag", {"B": ""}),
     local_empty=("note", value("")), long=("kind", value("x" * 2049)), local_long=("note", value("x" * 1025)))
 
 
@@ -48,7 +51,12 @@ class InvalidRequests(GatewayTest):
     def tearDown(self) -> None:
         self.assertEqual(call("Scan", dict(TableName=self.name, ConsistentRead=True)).json["Items"], [KEY])
 
-    def write(self, action: str, asked: Json) -> None:
+    def check_transaction(self, answer: Answer, cancels: bool) -> None:
+        self.check_refused(answer, "TransactionCanceledException" if cancels else "ValidationException")
+        if cancels:
+            self.assertEqual([reason["Code"] for reason in answer.json["CancellationReasons"]], ["None", "ValidationError"])
+
+    def write(self, action: str, asked: Json, cancels: bool = False) -> None:
         good = dict(Item=item(p="good", s=1))
         whole = dict(asked, TableName=self.name)
         if action != "ConditionCheck":
@@ -57,31 +65,31 @@ class InvalidRequests(GatewayTest):
             writes = [dict(PutRequest=good), {f"{action}Request": asked}]
             self.check_refused(call("BatchWriteItem", dict(RequestItems={self.name: writes})), "ValidationException")
         actions = [dict(Put=dict(good, TableName=self.name)), {action: whole}]
-        self.check_refused(call("TransactWriteItems", dict(TransactItems=actions)), "ValidationException")
+        self.check_transaction(call("TransactWriteItems", dict(TransactItems=actions)), cancels)
 
-    def read(self, key: Json, more: Json) -> None:
+    def read(self, key: Json, more: Json, cancels: bool = False) -> None:
         good, whole = item(p="good", s=1), dict(more, TableName=self.name, Key=key)
         self.check_refused(call("GetItem", whole), "ValidationException")
         self.check_refused(call("BatchGetItem", dict(RequestItems={self.name: dict(more, Keys=[good, key])})), "ValidationException")
         gets = [dict(Get=dict(TableName=self.name, Key=good)), dict(Get=whole)]
-        self.check_refused(call("TransactGetItems", dict(TransactItems=gets)), "ValidationException")
+        self.check_transaction(call("TransactGetItems", dict(TransactItems=gets)), cancels)
 
-    def execute(self, text: str, *parameters: Json) -> None:
+    def execute(self, text: str, *parameters: Json, cancels: bool = False) -> None:
         asked: Json = dict(Statement=text.replace("@", f'"{self.name}"'), **(dict(Parameters=parameters) if parameters else {}))
         self.check_refused(call("ExecuteStatement", asked), "ValidationException")
         answer, = call("BatchExecuteStatement", dict(Statements=[asked])).json["Responses"]
         self.assertEqual(answer.get("Error", {}).get("Code"), "ValidationError")
         good = "SELECT * FROM @ WHERE p = 'good' AND s = 1" if text.startswith("SELECT") else "INSERT INTO @ VALUE {'p': 'good', 's': 1}"
         both = [dict(Statement=good.replace("@", f'"{self.name}"')), asked]
-        self.check_refused(call("ExecuteTransaction", dict(TransactStatements=both)), "ValidationException")
+        self.check_transaction(call("ExecuteTransaction", dict(TransactStatements=both)), cancels)
 
     @cases(**BAD_KEYS)
-    def test_key(self, key: Json) -> None:
-        self.write("Put", dict(Item=key))
-        self.write("Delete", dict(Key=key))
-        self.write("Update", dict(Key=key, UpdateExpression="REMOVE a"))
-        self.write("ConditionCheck", dict(Key=key, ConditionExpression=FAILS))
-        self.read(key, {})
+    def test_key(self, key: Json, cancels: bool = False) -> None:
+        self.write("Put", dict(Item=key), cancels)
+        self.write("Delete", dict(Key=key), cancels)
+        self.write("Update", dict(Key=key, UpdateExpression="REMOVE a"), cancels)
+        self.write("ConditionCheck", dict(Key=key, ConditionExpression=FAILS), cancels)
+        self.read(key, {}, cancels)
         self.execute("INSERT INTO @ VALUE ?", {"M": key})
         if len(key) == 2:
             for start in ("SELECT * FROM @", "DELETE FROM @", "UPDATE @ REMOVE a"):
@@ -96,22 +104,23 @@ class InvalidRequests(GatewayTest):
         self.check_refused(call("ExecuteTransaction", dict(TransactStatements=[asked])), "ValidationException")
 
     @cases(**BAD_INDEX_KEYS)
-    def test_index_key(self, name: str, unfit: Json) -> None:
+    def test_index_key(self, name: str, unfit: Json, cancels: bool = False) -> None:
         for condition in ({}, dict(ConditionExpression=FAILS)):
-            self.write("Put", dict(Item={**KEY, name: unfit}, **condition))
-            self.write("Update", dict(Key=KEY, UpdateExpression=f"SET {name} = :v", ExpressionAttributeValues={":v": unfit}, **condition))
-        self.execute(f"INSERT INTO @ VALUE {{'p': 'a', 's': 2, '{name}': ?}}", unfit)
-        self.execute(f"UPDATE @ SET {name} = ? WHERE p = 'a' AND s = 1", unfit)
-        self.execute(f"INSERT INTO @ VALUE {{'p': 'a', 's': 1, '{name}': ?}}", unfit)
-        self.execute(f"UPDATE @ SET {name} = ? WHERE p = 'absent' AND s = 1", unfit)
+            self.write("Put", dict(Item={**KEY, name: unfit}, **condition), cancels)
+            self.write("Update", dict(Key=KEY, UpdateExpression=f"SET {name} = :v", ExpressionAttributeValues={":v": unfit}, **condition),
+                       cancels)
+        self.execute(f"INSERT INTO @ VALUE {{'p': 'a', 's': 2, '{name}': ?}}", unfit, cancels=cancels)
+        self.execute(f"UPDATE @ SET {name} = ? WHERE p = 'a' AND s = 1", unfit, cancels=cancels)
+        self.execute(f"INSERT INTO @ VALUE {{'p': 'a', 's': 1, '{name}': ?}}", unfit, cancels=cancels)
+        self.execute(f"UPDATE @ SET {name} = ? WHERE p = 'absent' AND s = 1", unfit, cancels=cancels)
 
-    @cases(added_to_index_key=("ADD kind :v", ONE), sum_as_index_key=("SET kind = s + :v", ONE),
-           list_as_index_key=("SET kind = list_append(a, :v)", value([1])), overflow=("SET a = :v + :v", {"N": "9e125"}),
+    @cases(added_to_index_key=("ADD kind :v", ONE, CANCELS), sum_as_index_key=("SET kind = s + :v", ONE, CANCELS),
+           list_as_index_key=("SET kind = list_append(a, :v)", value([1]), CANCELS), overflow=("SET a = :v + :v", {"N": "9e125"}),
            digits=("SET a = :v + :v", {"N": "9" * 38}), large=("SET a = :v", value("x" * 409_600)),
            large_together=("SET a.b = :v, c = :v", value("x" * 210_000)), deep=("SET a.b = :v", nested(32)))
-    def test_result_of_an_update(self, text: str, operand: Json) -> None:
+    def test_result_of_an_update(self, text: str, operand: Json, cancels: bool = False) -> None:
         for condition in ({}, dict(ConditionExpression=FAILS)):
-            self.write("Update", dict(Key=KEY, UpdateExpression=text, ExpressionAttributeValues={":v": operand}, **condition))
+            self.write("Update", dict(Key=KEY, UpdateExpression=text, ExpressionAttributeValues={":v": operand}, **condition), cancels)
 
     def test_the_deepest_constant_that_fits_is_left_to_the_item(self) -> None:
         asked = dict(TableName=self.name, Key=KEY, UpdateExpression="SET a.b = :v", ExpressionAttributeValues={":v": nested(31)})

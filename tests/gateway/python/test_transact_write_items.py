@@ -186,18 +186,21 @@ class Cancellations(Transact):
                                                 "ConditionExpression": "attribute_exists(p)"}}, KEY_MISMATCH))
     def test_what_the_schema_speaks_against(self, made):
         action, message = made(self)
-        with self.invalid(message):
+        with self.cancelled("None", "ValidationError") as caught:
             self.write(self.put_two(), action)
+        self.assertEqual(caught.exception.response["CancellationReasons"],
+                         [{"Code": "None"}, {"Code": "ValidationError", "Message": message}])
         self.assertIsNone(self.both()[1])
 
-    def test_the_first_key_that_does_not_match_is_reported(self):
-        with self.invalid(KEY_MISMATCH):
+    def test_two_keys_that_do_not_match(self):
+        with self.cancelled("ValidationError", "None", "ValidationError"):
             self.write({"Delete": {"TableName": self.hash_table, "Key": item(q="x")}}, self.put_two(),
                        {"Put": {"TableName": self.hash_table, "Item": item(v=1)}})
 
     def test_what_is_wrong_without_a_table_comes_first(self):
         with self.invalid(re.compile("^Invalid ConditionExpression: Syntax error; ")):
-            self.write({"Delete": {"TableName": self.hash_table, "Key": item(q="x"), "ConditionExpression": "p ="}})
+            self.write({"Delete": {"TableName": self.hash_table, "Key": item(q="x")}},
+                       self.put_two(ConditionExpression="p ="))
 
 
 class Tokens(Transact):

@@ -293,20 +293,31 @@ TEST_F(GatewayTest, ACancelledTransactionTellsItsReasons) {
       << response.body;
 }
 
-// The first item that does not match its table's schema is reported. Nothing is sent.
-TEST_F(GatewayTest, AnItemThatItsTableSpeaksAgainstMakesTheTransactionInvalid) {
+// All items that do not match their tables' schemas are reported together. Nothing is sent.
+TEST_F(GatewayTest, AnItemThatItsTableSpeaksAgainstCancelsTheTransaction) {
   const HttpResponse written = Ask("TransactWriteItems", R"({"TransactItems":[
       {"Put":{"TableName":"things","Item":{"a":{"S":"x"}}}},
       {"Delete":{"TableName":"things","Key":{"id":{"S":"a"}}}},
       {"Delete":{"TableName":"sorted","Key":{"id":{"S":"a"},"at":{"S":"x"}}}},
       {"Delete":{"TableName":"things","Key":{"id":{"N":"1"}}}}]})");
-  EXPECT_EQ(TypeOf(written), "ValidationException");
-  EXPECT_NE(written.body.find("Missing the key id in the item"), std::string::npos) << written.body;
+  EXPECT_EQ(written.status, 400);
+  EXPECT_EQ(
+      written.body,
+      R"({"__type":"com.amazonaws.dynamodb.v20120810#TransactionCanceledException",)"
+      R"("Message":"Transaction cancelled, please refer cancellation reasons for specific reasons )"
+      R"([ValidationError, None, ValidationError, ValidationError]",)"
+      R"("CancellationReasons":[{"Code":"ValidationError","Message":"One or more parameter values )"
+      R"(were invalid: Missing the key id in the item"},{"Code":"None"},{"Code":"ValidationError",)"
+      R"("Message":"The provided key element does not match the schema"},{"Code":"ValidationError",)"
+      R"("Message":"The provided key element does not match the schema"}]})");
   const HttpResponse read = Ask("TransactGetItems", R"({"TransactItems":[
       {"Get":{"TableName":"things","Key":{"id":{"S":"a"}}}},
       {"Get":{"TableName":"things","Key":{"id":{"N":"1"}}}}]})");
-  EXPECT_EQ(TypeOf(read), "ValidationException");
-  EXPECT_NE(read.body.find("does not match the schema"), std::string::npos) << read.body;
+  EXPECT_EQ(TypeOf(read), "TransactionCanceledException");
+  EXPECT_NE(read.body.find(R"("CancellationReasons":[{"Code":"None"},{"Code":"ValidationError",)"
+                           R"("Message":"The provided key element does not match the schema"}])"),
+            std::string::npos)
+      << read.body;
   EXPECT_TRUE(world.seen.empty());
 }
 
