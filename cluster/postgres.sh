@@ -59,7 +59,8 @@ make_postgres() {
     (as_not_root test -w "$data/postgres") ||
       die "PostgreSQL does not run as root, and the user postgres cannot reach $data; name another --data"
   fi
-  (as_not_root "$pg_bin/initdb" -D "$data/postgres" -U fastpath -A scram-sha-256 -E UTF8 --no-locale \
+  # initdb opens its input again. The user postgres may do that only with a pipe of its own.
+  (as_not_root sh -c 'cat | "$@"' sh "$pg_bin/initdb" -D "$data/postgres" -U fastpath -A scram-sha-256 -E UTF8 --no-locale \
     --pwfile=/dev/stdin <"$data/postgres.password") >"$data/log/initdb.log" 2>&1 || {
     cat "$data/log/initdb.log" >&2
     die "initdb failed"

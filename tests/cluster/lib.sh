@@ -7,7 +7,14 @@ root=$1 bin=$2
 source "$root/cluster/lib.sh"
 # shellcheck source=tests/support/said.sh
 source "$root/tests/support/said.sh"
-work=$(mkdir -p "$root/.build/test-data" && mktemp -d "$root/.build/test-data/script-XXXXXX")
+if [[ $(id -u) == 0 ]] && ! unshare --user --map-user=nobody true 2>/dev/null; then
+  # PostgreSQL then runs as the user postgres, who may be unable to enter the checkout.
+  umask 022
+  work=$(mktemp -d /tmp/fastpath-script-XXXXXX)
+  chmod 755 "$work"
+else
+  work=$(mkdir -p "$root/.build/test-data" && mktemp -d "$root/.build/test-data/script-XXXXXX")
+fi
 data=$work/data
 export root bin work data
 

@@ -16,7 +16,6 @@ harness = importlib.import_module("pair")
 @contextlib.contextmanager
 def start_postgres(release, below):
     """A new server with the empty tables of the release's schema.sql."""
-    below.chmod(0o755)  # The server may run as another user.
     postgres = harness.Postgres(below / "postgres", free_ports(1))
     try:
         postgres.run((release / "schema.sql").read_text(encoding="utf-8"))

@@ -5,6 +5,7 @@ directory, and stays there if a test failed. Everything started here ends with t
 kill -9: a keeper watches a pipe.
 """
 
+import atexit
 import contextlib
 import decimal
 import functools
@@ -34,24 +35,29 @@ eventually = functools.partial(support.eventually, timeout_s=PATIENCE_S, interva
 
 
 def not_root(folder):
-    """The prefix of PostgreSQL's commands, which refuse to run as root. Root gets another user id in a namespace or, if
-    that is forbidden, becomes Debian's user postgres."""
-    if os.getuid() != 0:
-        return []
-    other = ["unshare", "--user", "--map-user=nobody", "--map-group=65534"]
+    """Makes the folder, and returns the prefix of PostgreSQL's commands, which refuse to run as root.
+
+    Root gets another user id in a namespace. If that is forbidden, it becomes Debian's user postgres. That user may be unable
+    to enter the checkout, so the folder is then a link to a temporary one, and the commands run there.
+    """
+    other = ["unshare", "--user", "--map-user=nobody", "--map-group=65534"] if os.getuid() == 0 else []
     if subprocess.run([*other, "true"], capture_output=True, check=False).returncode == 0:
+        folder.mkdir()
         return other
-    shutil.chown(folder, "postgres", "postgres")
-    return ["setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups", "--inh-caps=-all"]
+    outside = tempfile.mkdtemp(prefix="fastpath-postgres-", dir="/tmp")
+    shutil.chown(outside, "postgres", "postgres")
+    folder.symlink_to(outside)
+    atexit.register(lambda: folder.is_symlink() or shutil.rmtree(outside, ignore_errors=True))  # A failed test keeps the link.
+    return ["env", "--chdir", outside, "setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups", "--inh-caps=-all"]
 
 
 class Postgres:
     """A private server; a standby if `primary` is given."""
 
     def __init__(self, folder, port, primary=None):
-        self.folder, self.port, self.process = folder, port, None
-        folder.mkdir()
         self._as = not_root(folder)
+        folder = folder.resolve()
+        self.folder, self.port, self.process = folder, port, None
         if primary is None:
             made = [PG_BIN / "initdb", "-D", folder / "data", "-U", "pair", "-A", "trust", "-E", "UTF8", "--no-locale", "--no-sync"]
         else:
@@ -264,7 +270,6 @@ class Daemon:
 class World:
     def __init__(self, nodes=1):
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="pair_", dir=os.getcwd()))
-        self.folder.chmod(0o755)
         self.daemons = []
         self.fastpath = Fastpath(BIN, self.folder / "fastpath", nodes, "--groups", "4")
         self.fastpath.start()
