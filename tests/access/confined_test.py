@@ -95,6 +95,7 @@ class ConfinedTest(unittest.TestCase):
             key = self.root(f"key create only_{verb} --{verb}-partition orders=ana --{verb}-prefix ord*=acme/")
             self.check_reach(key, "acme/eve", verb)
             self.check_reach(key, "acme", "")
+        self.check_reach(self.root("key create elsewhere --read-partition orders=bob --read-partition carts=ana"), "ana", "")
 
     def test_temporary_credentials_reach_only_what_their_key_reaches_too(self):
         whole = self.root("key create backend --read orders --write orders")

@@ -380,6 +380,23 @@ TEST_F(Cases, Case06_NoReadBeforeTheTermsFirstCommit) {
   EXPECT_GE(*raft(2).LeaseRead(cluster->NowOf(cluster->node(2))), committed);
 }
 
+TEST_F(Cases, ConfirmedReadsFreeTheirPlaces) {
+  setup.options.read_limit = 3;
+  Make(3, {1, 2, 3});
+  Elect(1);
+  SimNode& leader = cluster->node(1);
+  for (const uint64_t first : {1, 4}) {
+    Wait(560'000);  // The lease ends, so these three reads share a round.
+    for (const uint64_t read : {first, first + 1}) {
+      leader.reads[read] = raft(1).commit();
+      leader.raft->Read(cluster->NowOf(leader), read);
+    }
+    cluster->Read(1, first + 2);
+    Settle();
+  }
+  EXPECT_EQ(cluster->counts.reads, 6u);
+}
+
 // --- 7
 
 TEST_F(Cases, Case07_PausedLeaderServesNoStaleRead) {

@@ -50,6 +50,10 @@ class Reads(fresh_reads.Case):
                 waiting = {name: threads.submit(answer, read) for name, read in reads.items()}
                 pair.eventually("the reads wait", lambda: self.metric("fresh_rounds_total") > rounds)
             self.assertEqual({name: each.result() for name, each in waiting.items()}, dict.fromkeys(reads, price))
+        self.sql("CREATE TABLE $t_saved AS TABLE $t_prices; DELETE FROM $t_prices")
+        self.assert_price(None, table="$t_join")
+        self.sql("INSERT INTO $t_prices TABLE $t_saved")
+        self.assert_price(2, table="$t_join")
         pair.eventually("the waits are measured", lambda: self.node_metric('request_seconds_bucket{op="barrier",le="+Inf"}') > 0)
 
     def test_drafts(self) -> None:
@@ -535,6 +539,7 @@ class Copies(fresh_reads.Case):
         pair.eventually("the daemon notices it", lambda: self.daemon.count("backfill_needed") > 2)
         self.assert_fails("copy", "is being copied again")
         self.assert_commit_is_read("$t_near")
+        self.assertNotEqual(self.daemon.run("wait", "--timeout", "2").returncode, 0)
         holder.communicate()
         self.assert_price(77)
 

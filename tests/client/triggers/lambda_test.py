@@ -70,6 +70,7 @@ class Events(OneNode):
     def test_records_that_no_filter_matches_count_as_done(self) -> None:
         self.put("a1", "b", "c", "a2", "d")
         patterns = [{"dynamodb": {"Keys": {"id": {"S": [condition]}}}} for condition in ({"prefix": "a"}, "c")]
+        patterns.append({"dynamodb": {"Keys": {"absent": {"S": [{"anything-but": "x"}]}}}})
         worker = self.start("--batch-size", "2", *(f"--filter={json.dumps(pattern)}" for pattern in patterns))
         eventually("all records are done", lambda: self.behind() == 0)
         self.assertEqual(self.events(), [["a1"], ["c", "a2"]])

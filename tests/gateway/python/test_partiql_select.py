@@ -60,6 +60,10 @@ class Plans(SelectTest):
         cls.table = table("p:N", "s:S")
         fill(cls.table, GRID)
 
+    def test_overlapping_ranges(self):
+        found = self.rows("SELECT * FROM @ WHERE p = 2 AND (s BETWEEN 'a' AND 'b' OR s BETWEEN 'ab' AND 'ba')")
+        self.assertEqual([row["s"] for row in found], SORT_KEYS[:-1])
+
     def test_random_conditions_agree_with_python(self):
         chosen = random.Random(1)
         for _ in range(150):

@@ -40,6 +40,17 @@ class Query(GatewayTest):
         return [plain(each)["s"] for each in answer["Items"]]
 
 
+class LongPartition(Query):
+    def test_more_items_than_one_read_of_the_engine(self):
+        keys = list(range(1200))
+        for first in keys[::25]:
+            puts = [{"PutRequest": {"Item": item(p=self.p, s=s)}} for s in keys[first:first + 25]]
+            self.assertFalse(self.db.batch_write_item(RequestItems={self.range_table: puts})["UnprocessedItems"])
+        for step in (1, -1):
+            found = self.sort_keys(self.query(self.range_table, values={":p": self.p}, ScanIndexForward=step == 1))
+            self.assertTrue(found == keys[::step], found)
+
+
 class KeyConditions(Query):
     @cases(
         all=("p = :p", {}, NUMBERS), equal=("p = :p AND s = :v", {":v": 1}, [1]),

@@ -79,6 +79,9 @@ class Splits(GatewayTest):
         closed = self.streams.get_records(ShardIterator=early)
         end = parent["SequenceNumberRange"]["EndingSequenceNumber"]
         self.assertEqual((closed["Records"][-1]["dynamodb"]["SequenceNumber"], closed.get("NextShardIterator")), (end, None))
+        first = self.streams.get_records(ShardIterator=early, Limit=1)
+        rest = self.streams.get_records(ShardIterator=first["NextShardIterator"])
+        self.assertEqual(first["Records"] + rest["Records"], closed["Records"])
         later = []
         for node, child in enumerate(children, NODES - 2):
             (start,) = child["SequenceNumberRange"].values()

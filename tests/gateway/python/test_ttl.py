@@ -5,6 +5,7 @@ import time
 import unittest
 
 from harness import BAD_TABLE_NAME, GatewayTest, NODES, cases, client, eventually, item, plain, table, unique
+from indexes import index, indexed_table
 
 
 class Settings(GatewayTest):
@@ -17,6 +18,14 @@ class Settings(GatewayTest):
 
     def wait_until(self, name, status):
         eventually(lambda: f"{status}: {self.described(name)}", lambda: self.described(name)["TimeToLiveStatus"] == status, timeout_s=60)
+
+    def test_expired_items_are_in_no_index(self):
+        name = indexed_table(index("by_kind", "kind"), local=[index("by_score", "p score")])
+        self.switch(name, True)
+        self.wait_until(name, "ENABLED")
+        for s in range(5):  # A purge can hide a fault in one round.
+            self.put(name, p=self.p, s=s, kind="a", score=1, expires=int(time.time()) - 60)
+            self.assertEqual([self.db.scan(TableName=name, IndexName=each)["Items"] for each in ("by_score", "by_kind")], [[], []])
 
     def test_off_by_default(self):
         self.assertEqual(self.described(table()), {"TimeToLiveStatus": "DISABLED"})
