@@ -22,6 +22,7 @@ option(FASTPATH_CLIENT_ONLY "Build the C++ client and nothing else" ${others})
 set(FASTPATH_TESTS AUTO CACHE STRING "Build the tests: ON, OFF, or AUTO if all their packages are installed")
 option(FASTPATH_BENCH "Build the benchmarks" ON)
 option(FASTPATH_UNITS "Compile sources in groups: faster from nothing, slower after an edit" ON)
+set(FASTPATH_EDITED "" CACHE STRING "Sources to compile outside their groups, such as raft/log.cc")
 set(FASTPATH_SANITIZE "" CACHE STRING "Sanitizers to build with: address,undefined or thread")
 option(FASTPATH_FUZZ "Build the fuzz targets with libFuzzer: needs clang" OFF)
 
@@ -37,10 +38,12 @@ add_compile_options(-Wall -Wextra -Wno-unused-parameter -Wno-missing-field-initi
 # In a unit of several sources GCC takes each for a header, and warns of their local types.
 add_compile_options($<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  # These save a sixth of the compiler's time, and the programs are as fast. GCC collects its garbage only
-  # above 1 GB, leaves out three passes, and knows that no shared library replaces our functions.
-  add_compile_options(--param=ggc-min-heapsize=1000000 -fno-inline-functions -fno-tree-vectorize
-                      -fno-schedule-insns2 -fno-semantic-interposition)
+  # These save a fifth of the compiler's time, and bench/instructions shows that the programs are as fast. GCC collects
+  # its garbage only above 1 GB, and leaves out passes that gain little here. Jump threading, PRE and VRP must stay.
+  add_compile_options(--param=ggc-min-heapsize=1000000 -fno-inline-functions -fno-tree-vectorize -fno-schedule-insns2
+                      -fno-gcse -fno-ipa-icf -fno-rerun-cse-after-loop)
+  # No shared library replaces our functions, and calls of libraries need no stub.
+  add_compile_options(-fno-semantic-interposition -fno-plt)
 endif()
 if(FASTPATH_SANITIZE)
   add_compile_options(-fsanitize=${FASTPATH_SANITIZE} -fno-omit-frame-pointer)
@@ -70,9 +73,12 @@ find_package(Protobuf REQUIRED)
 # Every include is written from the project's root: #include "raft/raft.h".
 include_directories(${PROJECT_SOURCE_DIR})
 
+add_custom_target(fastpath_generated) # The linters need only these.
+
 # fastpath_protos(TARGET file.proto...): generates into the build tree so that
 # the same "folder/file.pb.h" spelling works, and links protobuf.
 function(fastpath_protos target)
+  set(headers "")
   foreach(proto ${ARGN})
     file(RELATIVE_PATH rel ${PROJECT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR}/${proto})
     string(REGEX REPLACE "\\.proto$" "" base ${rel})
@@ -85,52 +91,17 @@ function(fastpath_protos target)
       WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}
       DEPENDS ${PROJECT_SOURCE_DIR}/${rel} VERBATIM)
     target_sources(${target} PRIVATE ${out}.pb.cc ${out}.pb.h)
-    set_source_files_properties(${out}.pb.cc PROPERTIES COMPILE_OPTIONS -w SKIP_PRECOMPILE_HEADERS ON
-                                SKIP_UNITY_BUILD_INCLUSION ON)
+    set_source_files_properties(${out}.pb.cc PROPERTIES COMPILE_OPTIONS -w SKIP_UNITY_BUILD_INCLUSION ON)
+    list(APPEND headers ${out}.pb.h)
   endforeach()
+  add_custom_target(${target}_protos DEPENDS ${headers})
+  add_dependencies(${target} ${target}_protos)
+  add_dependencies(fastpath_generated ${target}_protos)
   target_include_directories(${target} SYSTEM PUBLIC $<BUILD_INTERFACE:${PROJECT_BINARY_DIR}>)
   target_link_libraries(${target} PUBLIC protobuf::libprotobuf)
 endfunction()
 
-# fastpath_precompile(TARGET headers...): precompiles these headers with those of the standard library,
-# absl and protobuf, and with the messages of the protocol. Never name a header that people edit.
-function(fastpath_precompile target)
-  target_precompile_headers(${target} PRIVATE <algorithm> <array> <chrono> <cstdint> <deque>
-    <functional> <map> <memory> <optional> <set> <string> <string_view> <tuple> <utility>
-    <variant> <vector> <absl/container/btree_map.h> <absl/container/flat_hash_map.h>
-    <absl/functional/any_invocable.h> <absl/status/statusor.h> <absl/strings/cord.h>
-    <absl/strings/str_cat.h> <absl/types/span.h> <google/protobuf/message.h> ${ARGN}
-    [["partition/command.pb.h"]])
-  if(CCACHE)
-    set_property(TARGET ${target} PROPERTY CXX_COMPILER_LAUNCHER ${PROJECT_SOURCE_DIR}/cluster/without-old-pch ${CCACHE})
-  endif()
-endfunction()
-# Programs get the flags of libraries, or they could not share those headers.
-set(CMAKE_CXX_COMPILE_OPTIONS_PIE ${CMAKE_CXX_COMPILE_OPTIONS_PIC})
-
-# fastpath_units(targets...): compiles a target's sources together, in units of equal size with at most
-# FASTPATH_UNIT_SOURCES. Most of a source's time goes into the same headers and templates, which a unit
-# compiles once. So the sources of a target must not share local names; the test style_together checks that.
-set(FASTPATH_UNIT_SOURCES 36) # The compiler needs up to 1.5 GB for such a unit.
-function(fastpath_units)
-  foreach(target ${ARGN})
-    get_target_property(sources ${target} SOURCES)
-    list(FILTER sources EXCLUDE REGEX "\\.pb\\.")
-    list(LENGTH sources count)
-    math(EXPR units "(${count} + ${FASTPATH_UNIT_SOURCES} - 1) / ${FASTPATH_UNIT_SOURCES}")
-    math(EXPR size "(${count} + ${units} - 1) / ${units}")
-    set_target_properties(${target} PROPERTIES UNITY_BUILD ${FASTPATH_UNITS} UNITY_BUILD_BATCH_SIZE ${size})
-  endforeach()
-endfunction()
-
-# fastpath_above_model(targets...): for targets that use the model. They are compiled in units, and with
-# the headers that fastpath_model has precompiled.
-function(fastpath_above_model)
-  fastpath_units(${ARGN})
-  foreach(target ${ARGN})
-    target_precompile_headers(${target} REUSE_FROM fastpath_model)
-  endforeach()
-endfunction()
+include(cluster/compiling.cmake)
 
 if(FASTPATH_CLIENT_ONLY)
   add_subdirectory(partition)
@@ -146,17 +117,8 @@ if(NOT FASTPATH_SANITIZE)
   add_subdirectory(cluster/package)
 endif()
 if(FASTPATH_TESTS)
-  # tests/run installs these packages. The tests are built all together or not at all, so this list also
-  # has the packages without which the example, a benchmark or the server's allocator would be left out.
-  find_package(PkgConfig REQUIRED)
   set(missing "")
-  foreach(module cpp-httplib hiredis jemalloc)
-    pkg_check_modules(tests_${module} QUIET ${module})
-    if(NOT tests_${module}_FOUND)
-      list(APPEND missing ${module})
-    endif()
-  endforeach()
-  foreach(package GTest rapidcheck Python3 benchmark)
+  foreach(package GTest Python3)
     find_package(${package} QUIET)
     if(NOT ${package}_FOUND)
       list(APPEND missing ${package})

@@ -17,6 +17,9 @@ if(FASTPATH_CLIENT_ONLY)
   return()
 endif()
 
+set(FASTPATH_COLD "client/(monitoring|usage)/" "client/cli/([a-z_]*[.]cc|backup/|cluster/|keys/|mirror/|import/import[.]cc)"
+                  "client/hybrid/(commands|modes|setup)/")
+
 # The readers of JSON and CSV.
 find_package(simdjson REQUIRED)
 find_package(ZLIB REQUIRED)
@@ -77,6 +80,7 @@ target_link_libraries(fastpath_cli PUBLIC fastpath_backup fastpath_triggers CLI1
 fastpath_above_model(fastpath_cli)
 add_executable(fastpath cli/main.cc)
 target_link_libraries(fastpath PRIVATE fastpath_cli fastpath_build_version)
+fastpath_hot_first(fastpath cli triggers mirror backup client aws formats model)
 
 # The pair with PostgreSQL has three libraries. Applications link fastpath_repository, and the program
 # fastpath-pair links fastpath_pair. Both use fastpath_hybrid. tests/style/rules.py has the same folders.
@@ -115,7 +119,8 @@ target_link_libraries(fastpath_repository PUBLIC fastpath_hybrid)
 
 hybrid_library(fastpath_pair projector/*.cc verify/*.cc setup/*.cc write_behind/*.cc modes/*.cc daemon/*.cc
                commands/*.cc)
-target_link_libraries(fastpath_pair PUBLIC fastpath_hybrid fastpath_monitoring CLI11::CLI11)
+target_link_libraries(fastpath_pair PUBLIC fastpath_hybrid fastpath_monitoring CLI11::CLI11 PRIVATE fastpath_usage)
 add_executable(fastpath-pair hybrid/commands/main.cc)
-target_link_libraries(fastpath-pair PRIVATE fastpath_pair fastpath_usage fastpath_build_version)
+target_link_libraries(fastpath-pair PRIVATE fastpath_pair fastpath_build_version)
+fastpath_hot_first(fastpath-pair pair hybrid client model)
 add_subdirectory(hybrid/example)

@@ -70,19 +70,34 @@ compile_minutes() {
   say $((($1 + jobs - 1) / jobs + 1))
 }
 
-# build PRESET [TARGET...]: configures and builds; without TARGET all targets. It runs in a subshell, so the
-# caller's folder stays the same. With with_tests=ON it fails if a package of the tests is missing.
-build() (
-  share_objects "$root"
-  cd "$root" || die "cannot enter $root"
-  quietly ".build/$1-configure.log" cmake --preset "$1" -DFASTPATH_TESTS="${with_tests:-AUTO}"
+# lock_build PRESET: waits until no other script changes or copies the build. The lock lasts until the subshell ends.
+lock_build() {
+  mkdir -p "$root/.build/$1"
+  exec 8<"$root/.build/$1"
+  flock --nonblock 8 && return
+  say "waiting for another script that uses .build/$1"
+  flock 8
+}
+
+# build PRESET [TARGET...]: configures and builds; without TARGET all targets.
+build() {
+  configure "$1" || exit
   compile "$@"
+}
+
+# configure PRESET: with with_tests=ON it fails if a package of the tests is missing. `edited` may list sources to
+# compile alone. It runs in a subshell, so the caller's folder stays the same.
+configure() (
+  lock_build "$1"
+  cd "$root" || die "cannot enter $root"
+  quietly ".build/$1-configure.log" cmake --preset "$1" -DFASTPATH_TESTS="${with_tests:-AUTO}" -DFASTPATH_EDITED="${edited:-}"
 )
 
-# compile PRESET [TARGET...]: the same for a build that is configured.
+# compile PRESET [TARGET...]: builds in a folder that is configured.
 compile() (
   local variant=$1
   shift
+  lock_build "$variant"
   share_objects "$root"
   cd "$root" || die "cannot enter $root"
   say "building ($variant)"

@@ -182,7 +182,7 @@ Install Debian or Ubuntu in a virtual machine or a container, and run the same c
   fi
   # CMake names a missing library before it compiles anything.
   [[ " $* " != *" build "* ]] || need_programs cmake ninja protoc pkg-config
-  [[ " $* " != *" postgres "* && " $* " != *" test "* ]] || need_postgres
+  [[ " $* " != *" postgres "* && " $* " != *" test-postgres "* ]] || need_postgres
 }
 
 # install_idle NAME...: installs the missing ones, and removes none. Services that come with them are not started,

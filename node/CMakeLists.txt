@@ -6,6 +6,11 @@ find_package(prometheus-cpp REQUIRED)
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(JEMALLOC IMPORTED_TARGET jemalloc)
 
+set(FASTPATH_COLD "node/(admin|config|debug|dev|recover)/" "node/cluster/(joiner|migrator|overview|time_repair)"
+                  "node/regions/(.*_steps|join_opener|member_change|survey)"
+                  "node/gateway/(console/|tables/|account|setup_calls)"
+                  "node/gateway/backups/(backups|buckets|continuous|deleted_tables|jobs|operations|recoverable|restores)")
+
 # The folders in order: each uses only those before it (tests/style/rules.py).
 set(logic_folders config environment peers replica background shard access budgets cluster transactions
                   deliveries regions admin)
@@ -69,6 +74,7 @@ target_link_libraries(fastpath_dev PUBLIC fastpath_node_core)
 add_executable(fastpathd main.cc)
 target_link_libraries(fastpathd PRIVATE fastpath_offline fastpath_dev fastpath_build_version)
 fastpath_above_model(fastpath_node_core fastpath_node fastpath_offline fastpath_dev fastpathd)
+fastpath_hot_first(fastpathd node node_core gateway partition storage raft backup client aws formats model)
 if(JEMALLOC_FOUND AND NOT FASTPATH_SANITIZE)
   target_link_libraries(fastpathd PRIVATE PkgConfig::JEMALLOC)
 endif()

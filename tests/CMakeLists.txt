@@ -1,5 +1,9 @@
 # Tests mirror the sources: tests/ROOM/ holds a CMakeLists.txt of its own.
 
+find_package(rapidcheck QUIET)
+find_package(PkgConfig REQUIRED)
+pkg_check_modules(tests_jemalloc QUIET jemalloc)
+
 # Tests run once, so their compile time counts most. Level 0 has no optimisation. Level 1 is for
 # suites that compute much, or that load a cluster. Each level has its precompiled headers.
 file(CONFIGURE OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/headers.cc CONTENT "")
@@ -45,9 +49,10 @@ function(fastpath_one_thread target)
   endif()
 endfunction()
 
-# fastpath_test_program(NAME LEVEL [ONE_THREAD] libraries...): the program for the suites that follow it.
+# fastpath_test_program(NAME LEVEL [ONE_THREAD] libraries... [STARTS files...]): the program for the suites that
+# follow it. It starts or preloads these files of bin/.
 function(fastpath_test_program name level)
-  cmake_parse_arguments(ARG "ONE_THREAD" "" "" ${ARGN})
+  cmake_parse_arguments(ARG "ONE_THREAD" "" "STARTS" ${ARGN})
   add_executable(${name})
   target_link_libraries(${name} PRIVATE ${ARG_UNPARSED_ARGUMENTS} test_main)
   if(ARG_ONE_THREAD)
@@ -55,10 +60,33 @@ function(fastpath_test_program name level)
   endif()
   fastpath_test_level(${name} ${level})
   cmake_language(EVAL CODE "cmake_language(DEFER CALL fastpath_units ${name})")
+  set(needs PROGRAMS ${name} ${ARG_STARTS})
+  if(rapidcheck IN_LIST ARG_UNPARSED_ARGUMENTS)
+    list(APPEND needs PACKAGES rapidcheck)
+    if(NOT rapidcheck_FOUND)
+      set_target_properties(${name} PROPERTIES EXCLUDE_FROM_ALL ON)
+    endif()
+  endif()
   set(FASTPATH_TEST_PROGRAM ${name} PARENT_SCOPE)
+  set(FASTPATH_TEST_NEEDS ${needs} PARENT_SCOPE)
 endfunction()
 
-add_custom_target(quick_tests)
+# fastpath_needs(suites... [PROGRAMS files...] [TARGETS targets...] [PACKAGES kinds...]): tells tests/run what to build
+# and install for these suites. PROGRAMS are files of bin/; a suite cannot see other ones. A kind is one of
+# cluster/packages.txt without its "test-", or one of install_from_conda_for in runner/needs.sh.
+# A suite gets the programs that its arguments and variables name. If they name bin/ itself, it gets fastpathd, fastpath
+# and the kind sdk.
+function(fastpath_needs)
+  cmake_parse_arguments(ARG "" "" "PROGRAMS;TARGETS;PACKAGES" ${ARGN})
+  list(TRANSFORM ARG_PROGRAMS PREPEND program:)
+  list(TRANSFORM ARG_TARGETS PREPEND target:)
+  list(TRANSFORM ARG_PACKAGES PREPEND packages:)
+  # This waits for the folder's end, since set_tests_properties replaces all labels.
+  cmake_language(EVAL CODE "cmake_language(DEFER CALL set_property TEST ${ARG_UNPARSED_ARGUMENTS}
+                            APPEND PROPERTY LABELS ${ARG_PROGRAMS} ${ARG_TARGETS} ${ARG_PACKAGES})")
+endfunction()
+set(FASTPATH_WITH_PAIR PROGRAMS fastpath-pair PACKAGES postgres)
+set(CMAKE_LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}) # For the libraries that tests preload.
 
 # In a cross build, shell commands start a built program after these words.
 list(TRANSFORM CMAKE_CROSSCOMPILING_EMULATOR REPLACE ".+" "'\\0' " OUTPUT_VARIABLE FASTPATH_EMULATOR)
@@ -81,6 +109,7 @@ function(fastpath_test name)
        "#!/bin/sh\nexec ${FASTPATH_EMULATOR}\"\${0%/*}/${FASTPATH_TEST_PROGRAM}\" --sources=${sources} \"$@\"\n")
   file(CHMOD ${script} PERMISSIONS OWNER_READ OWNER_WRITE OWNER_EXECUTE)
   add_test(NAME ${name} COMMAND ${script})
+  fastpath_needs(${name} ${FASTPATH_TEST_NEEDS})
   if(NOT ARG_TIMEOUT)
     set(ARG_TIMEOUT 300)
   endif()
@@ -89,7 +118,6 @@ function(fastpath_test name)
   endif()
   if(NOT "slow" IN_LIST ARG_LABELS)
     list(APPEND ARG_LABELS quick)
-    add_dependencies(quick_tests ${name})
   endif()
   get_property(program_labels TARGET ${FASTPATH_TEST_PROGRAM} PROPERTY SUITE_LABELS)
   list(APPEND ARG_LABELS ${program_labels} ${FASTPATH_TEST_PROGRAM})
@@ -109,15 +137,9 @@ function(fastpath_cluster_suite)
 endfunction()
 
 foreach(room linearizability raft storage partition node client gateway bench sim fault cluster package release fuzz
-             tls soak access everything sanitizers portability style)
+             tls soak access everything sanitizers portability runner style)
   add_subdirectory(${room})
 endforeach()
 
-fastpath_test_program(skips_sample 0)
-target_sources(skips_sample PRIVATE support/skips_sample.cc)
-add_test(NAME support_skips COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/support/skips_test.py
-                                    $<TARGET_FILE:skips_sample>)
 add_test(NAME support_node COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/support/node_test.py)
 add_test(NAME support_regions COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/support/regions_test.py)
-
-add_subdirectory(first_run)

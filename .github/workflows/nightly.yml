@@ -16,6 +16,6 @@ jobs:
     uses: ./.github/workflows/suites.yml
     with:
       name: long-${{ matrix.part }}
-      command: tests/run --long --part ${{ matrix.part }}/${{ strategy.job-total }}
+      command: tests/run --long --strict --part ${{ matrix.part }}/${{ strategy.job-total }}
       runner: ubuntu-24.04
       minutes: 300

@@ -60,6 +60,6 @@ jobs:
           name: logs-${{ inputs.name }}-${{ runner.arch }}-${{ github.run_attempt }}  # A name can be used only once.
           path: |
             .build/*.log
-            .build/release/Testing/Temporary
+            .build/release/*results
           include-hidden-files: true
           retention-days: 14

@@ -20,4 +20,5 @@ if(CMAKE_BUILD_TYPE STREQUAL "Release" AND FASTPATH_UNITS AND NOT FASTPATH_SANIT
   add_test(NAME bench_instructions COMMAND ${PROJECT_SOURCE_DIR}/bench/instructions --bin $<TARGET_FILE_DIR:fastpathd>)
   set_tests_properties(bench_instructions PROPERTIES TIMEOUT 600 SKIP_RETURN_CODE 77)
   fastpath_cluster_suite(bench_instructions)
+  fastpath_needs(bench_instructions PACKAGES valgrind)
 endif()

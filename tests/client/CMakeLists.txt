@@ -23,19 +23,20 @@ fastpath_test(client_regions regions_test.cc)
 fastpath_test(client_primitive_faces primitives/faces_test.cc)
 
 find_package(ZLIB REQUIRED)
-fastpath_test_program(cli_tests 1 fastpath_cli client_test_server ZLIB::ZLIB)
+fastpath_test_program(cli_tests 1 fastpath_cli client_test_server ZLIB::ZLIB STARTS fastpath)
 fastpath_test(client_json json_test.cc)
 fastpath_test(client_encryption encryption_test.cc)
 fastpath_test(client_import import_test.cc)
 fastpath_test(client_s3 s3_test.cc)
 fastpath_test(client_cli cli_test.cc risks_test.cc times_test.cc)
-target_compile_definitions(cli_tests PRIVATE FASTPATH_BINARY="${FASTPATH_EMULATOR}$<TARGET_FILE:fastpath>")
+target_compile_definitions(cli_tests PRIVATE FASTPATH_EMULATOR="${FASTPATH_EMULATOR}")
 add_dependencies(cli_tests fastpath)
 add_test(NAME client_commands COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/commands_test.py)
 add_test(NAME client_at_rest COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/encryption_test.py)
 add_test(NAME client_first_use COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/first_use_test.py)
 set_tests_properties(client_commands client_at_rest client_first_use PROPERTIES TIMEOUT 300 LABELS "slow;rocksdb"
   ENVIRONMENT "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/support")
+fastpath_needs(client_first_use PROGRAMS fastpath-pair)
 
 # Replaces the client's own loop, so it is linked before the library.
 add_library(client_on_simulation OBJECT primitives/simulated.cc)

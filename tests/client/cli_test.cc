@@ -18,6 +18,7 @@
 #include "client/item.h"
 #include "partition/model/codec.h"
 #include "tests/client/fake_server.h"
+#include "tests/support/programs.h"
 
 namespace fastpath::client {
 namespace {
@@ -39,8 +40,8 @@ class CliTest : public ::testing::Test {
                                     given.find("FASTPATH_ENDPOINTS") != std::string::npos
                                 ? ""
                                 : " --endpoints " + server.address();
-    std::string command =
-        before + " " FASTPATH_BINARY + endpoints + " --timeout 5 " + arguments + " 2>&1";
+    std::string command = before + " " FASTPATH_EMULATOR "'" + BuiltProgram("fastpath") + "'" +
+                          endpoints + " --timeout 5 " + arguments + " 2>&1";
     std::FILE* pipe = popen(command.c_str(), "r");
     Ran run;
     std::array<char, 4096> buffer;

@@ -15,8 +15,11 @@ add_test(NAME cluster_walkthrough
 add_test(NAME cluster_with_postgres
          COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/with_postgres_test.sh
          ${CMAKE_SOURCE_DIR} $<TARGET_FILE_DIR:fastpathd>)
+add_test(NAME cluster_without_namespaces
+         COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/without_namespaces_test.sh
+         ${CMAKE_SOURCE_DIR} $<TARGET_FILE_DIR:fastpathd>)
 fastpath_cluster_suite(cluster_up_down cluster_walkthrough cluster_with_postgres)
-set_tests_properties(cluster_up_down cluster_walkthrough cluster_with_postgres
+set_tests_properties(cluster_up_down cluster_walkthrough cluster_with_postgres cluster_without_namespaces
                      PROPERTIES TIMEOUT 900 LABELS "slow;rocksdb")
 add_test(NAME cluster_deployment
          COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/deployment/deployment_test.py)
@@ -36,3 +39,14 @@ set_tests_properties(cluster_metrics PROPERTIES TIMEOUT 300 LABELS "slow;rocksdb
 add_test(NAME cluster_version COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/version_test.sh
          ${CMAKE_SOURCE_DIR} $<TARGET_FILE_DIR:fastpathd> ${CMAKE_COMMAND} ${PROJECT_VERSION})
 set_tests_properties(cluster_version PROPERTIES TIMEOUT 200 LABELS rocksdb)
+
+add_test(NAME cluster_members COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/members_test.py)
+fastpath_cluster_suite(cluster_members)
+set_tests_properties(cluster_members PROPERTIES TIMEOUT 600 LABELS "slow;rocksdb"
+  ENVIRONMENT "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/support")
+
+fastpath_needs(cluster_with_postgres cluster_without_namespaces cluster_regions_launcher cluster_metrics ${FASTPATH_WITH_PAIR})
+fastpath_needs(cluster_version PROGRAMS fastpath-pair PACKAGES git)
+fastpath_needs(cluster_monitoring PACKAGES prometheus)
+fastpath_needs(cluster_deployment PACKAGES system yaml)
+fastpath_needs(cluster_regions_operating PACKAGES haproxy)

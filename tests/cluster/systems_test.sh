@@ -11,7 +11,7 @@ trap 'rm -rf "$work"' EXIT
 copy=$work/copy
 mkdir -p "$copy/tests" "$work/bin" "$work/pg"
 cp -r "$1/cluster" "$copy"
-cp "$1/tests/run" "$copy/tests"
+cp -r "$1"/tests/{run,runner} "$copy/tests"
 offers=$1/tests/cluster/offers.txt
 unset FASTPATH_INSTALL FASTPATH_DATA
 export PATH=$work/bin:$PATH FASTPATH_OS_RELEASE=$work/os-release FASTPATH_PG_BIN=$work/pg
@@ -107,16 +107,19 @@ system debian 12
 archive "$debian_12"
 install clang-tidy=1:14.0-55 postgresql-13=13.16-0
 expect_refused 'the build began' "$copy/tests/run"
+got postgresql-15 python3-boto3 libgtest-dev
+got_no clang-tidy-16 chromium nodejs
+expect_refused 'the build began' "$copy/tests/run" --all
 got postgresql-15 clang-format-14 clang-tidy-16 chromium
 system debian '' # Debian testing has no number.
 archive "$debian_13"
-expect_refused 'the build began' "$copy/tests/run"
+expect_refused 'the build began' "$copy/tests/run" --all
 got postgresql-17 clang-format clang-tidy
 
 step 'Ubuntu 24.04 gets the packages that it has, and goes on without Chromium'
 system ubuntu 24.04 debian
 archive "$ubuntu_24"
-expect_refused 'skipped chromium: apt does not offer it' "$copy/tests/run"
+expect_refused 'skipped chromium: apt does not offer it' "$copy/tests/run" --all
 [[ -e $copy/.build/release-configure.log ]] || fail 'the build did not begin'
 got 'g\+\+' librocksdb-dev postgresql-16 clang-format-14 clang-tidy-16
 got_no chromium 'chromium-browser'
@@ -162,5 +165,5 @@ archive "$ubuntu_24"
 apt-get update -qq
 mapfile -t all < <(awk '/^Package/ { name = $2 } /^Version/ { print name "=" $2 }' "$work/apt/archive/Packages")
 install "${all[@]}"
-expect_refused 'the build began' "$copy/tests/run"
+expect_refused 'the build began' "$copy/tests/run" --all
 [[ ! -s $work/as-root ]] || fail "ran as root: $(<"$work/as-root")"

@@ -13,8 +13,10 @@ done
 FASTPATH_BASE_PORT=$(free_ports)
 export FASTPATH_BASE_PORT FASTPATH_DATA=$data
 export FASTPATH_ENDPOINTS=127.0.0.1:$FASTPATH_BASE_PORT,127.0.0.1:$((FASTPATH_BASE_PORT + 10))
-# The programs are built. After an edit or a commit, another build would replace them while other suites use them.
-mkdir "$work/tools"
+# The lines run in a copy of the scripts, whose programs are built.
+mkdir -p "$work/tools" "$work/checkout/.build/release"
+cp -r "$root/cluster" "$work/checkout"
+ln -s "$bin" "$work/checkout/.build/release/bin"
 cat >"$work/tools/cmake" <<END
 #!/bin/sh
 case \$1 in --preset | --build) echo "cmake \$*" ;; *) exec '$(command -v cmake)' "\$@" ;; esac
@@ -29,7 +31,7 @@ if [[ -z ${FASTPATH_LONG:-} ]]; then
 END
   chmod +x "$work/tools/apt-cache"
 fi
-cd "$root"
+cd "$work/checkout"
 PATH=$work/tools:$PATH bash -euxo pipefail "$work/walk.sh" 2>&1 | tee "$work/out"
 
 records=$(wc -l <.build/packages.jsonl)

@@ -32,11 +32,14 @@ def until_empty(what, problems):
 
 
 class Everything(unittest.TestCase):
+    with_s3 = True
+
     def setUp(self):
-        s3_server()
+        self.s3 = s3_server() if self.with_s3 else None
+        self.outside = [fault for fault in faults.OUTSIDE if self.s3 or fault is not faults.failing_s3]
         self.began, self.dice, self.marks = time.monotonic(), random.Random(SEED), []
         self.say(f"FASTPATH_SEED={SEED} FASTPATH_LAST_RELEASE={RELEASE or ''}")
-        if not RELEASE:
+        if not RELEASE and self.s3:
             print("skipped:", "no programs of the last release to upgrade" if LONG else ONLY_LONG)
 
     def say(self, text):
@@ -44,7 +47,7 @@ class Everything(unittest.TestCase):
 
     def test_acknowledged_data_is_right_and_status_tells_the_truth(self):
         with folder() as data, contextlib.ExitStack() as stack:
-            self.world = World(stack, pathlib.Path(RELEASE or BIN), data)
+            self.world = World(stack, pathlib.Path(RELEASE or BIN), data, self.s3)
             self.start_load()
             self.run_without_faults()
             if RELEASE:
@@ -130,7 +133,7 @@ class Everything(unittest.TestCase):
                 if region in step and sum(node.program.parent == BIN for node in region.nodes) == mixed[region]:
                     self.mark(self.await_copies())
                     self.begin_split(region)
-                    self.suffer((faults.killed_node, region, self.dice.randrange(3)), (self.dice.choice(faults.OUTSIDE),))
+                    self.suffer((faults.killed_node, region, self.dice.randrange(3)), (self.dice.choice(self.outside),))
         eventually("all nodes use a newer command version", lambda: min(self.command_versions()) > max(versions))
 
     def command_versions(self):
@@ -141,7 +144,7 @@ class Everything(unittest.TestCase):
         """Each kill of nodes meets a split, and a fault outside the clusters."""
         kills = [(faults.killed_node, region, self.dice.randrange(3)) for region in self.world.regions]
         kills += [(faults.killed_region, region) for region in self.world.regions]
-        for outside, kill in zip(self.shuffled(faults.OUTSIDE), self.shuffled(kills)):
+        for outside, kill in zip(self.shuffled(self.outside), self.shuffled(kills)):
             self.begin_split(kill[1])
             self.mark(self.marks[-1][1])
             self.suffer(kill, (outside,))
@@ -179,6 +182,11 @@ class Everything(unittest.TestCase):
             if in_east or each.table == "posts":
                 first = each.acknowledged(second - CLOCKS_DIFFER_S) if in_east and each.local else arrived[each]
                 self.assertEqual(each.wrong(tables[each.table], first, each.begun(second + CLOCKS_DIFFER_S)), [])
+
+
+class WithoutS3(Everything):
+    """The archives are in a folder, so Debian's packages suffice."""
+    with_s3 = False
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""Two regions of three nodes with TLS and keys, their encrypted archives in S3, and PostgreSQL with the pair beside east."""
+"""Two regions of three nodes with TLS and keys, their encrypted archives, and PostgreSQL with the pair beside east."""
 
 import json
 import os
@@ -11,7 +11,7 @@ from botocore.exceptions import BotoCoreError, ClientError
 from node import free_ports
 from pair import PATIENCE_S, eventually
 from regions import Regions
-from s3_server import FaultyProxy, s3_section, s3_server, s3_variables
+from s3_server import FaultyProxy, s3_section, s3_variables
 
 PAIR = """
 [postgres]
@@ -87,16 +87,19 @@ class Sdk:
 class World:
     """All but the pair runs once it is constructed, and ends with the ExitStack `stack`."""
 
-    def __init__(self, stack, programs, data):
-        data.chmod(0o755)
-        self._s3 = s3_server()
-        self.storage = FaultyProxy(self._s3)
-        stack.callback(self.storage.close)
-        self._bucket, self._master_keys = self._s3.new_bucket(), data / "master.keys"
+    def __init__(self, stack, programs, data, s3):
+        """Without the server `s3`, the archives are in a folder."""
+        self._archives, self._s3_variables, s3_settings = data / "archives", {}, ""
+        if s3:
+            self.storage = FaultyProxy(s3)
+            stack.callback(self.storage.close)
+            self._archives, self._s3_variables = f"s3://{s3.new_bucket()}", s3_variables(s3.url)
+            s3_settings = s3_section(self.storage.url, data)
+        self._master_keys = data / "master.keys"
         self._master_keys.touch(0o600)
         self._master_keys.write_text(f"first {'QUJD' * 10}QUI=\n", encoding="utf-8")
-        settings = (f'[backup]\nfolder = "s3://{self._bucket}{{data}}"\nmaster_keys_file = "{self._master_keys}"\n'
-                    f"archive_interval_ms = 2000\n[log]\nsegment_bytes = {1 << 20}\n{s3_section(self.storage.url, data)}")
+        settings = (f'[backup]\nfolder = "{self._archives}{{data}}"\nmaster_keys_file = "{self._master_keys}"\n'
+                    f"archive_interval_ms = 2000\n[log]\nsegment_bytes = {1 << 20}\n{s3_settings}")
         self.regions = stack.enter_context(Regions(programs, data, round_trip_ms=20, nodes=3, secure=True, settings=settings))
         self.east, self.west = self.regions
         for region in self.regions:
@@ -123,8 +126,8 @@ class World:
 
     def backup(self, region, command, *arguments):
         """Runs a command in the region, on east's archives."""
-        return region.run("--timeout", str(PATIENCE_S), "backup", command, f"s3://{self._bucket}{self.east.data}",
-                          "--master-keys", self._master_keys, *arguments, **s3_variables(self._s3.url))
+        return region.run("--timeout", str(PATIENCE_S), "backup", command, f"{self._archives}{self.east.data}",
+                          "--master-keys", self._master_keys, *arguments, **self._s3_variables)
 
     def status(self, region):
         """With --strict the command gives the replicas of a busy machine more time."""

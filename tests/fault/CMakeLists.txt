@@ -4,15 +4,13 @@ target_link_libraries(fastpath_disk_shim PRIVATE ${CMAKE_DL_LIBS})
 
 add_library(fastpath_fault STATIC cluster.cc ledger.cc loop_disk.cc memory_group.cc network.cc
             process.cc prober.cc raw_client.cc workload.cc)
-target_compile_definitions(fastpath_fault
-  PRIVATE FASTPATH_BUILD_DIR="${CMAKE_BINARY_DIR}" FASTPATH_BIN_DIR="$<TARGET_FILE_DIR:fastpathd>"
-          FASTPATH_DISK_SHIM="$<TARGET_FILE:fastpath_disk_shim>")
+target_compile_definitions(fastpath_fault PRIVATE FASTPATH_BUILD_DIR="${CMAKE_BINARY_DIR}")
 target_link_libraries(fastpath_fault PUBLIC fastpath_client fastpath_model
                       fastpath_linearizability GTest::gtest GTest::gmock)
 fastpath_test_level(fastpath_fault 1)
 fastpath_units(fastpath_fault)
 
-fastpath_test_program(fault_tests 1 fastpath_fault)
+fastpath_test_program(fault_tests 1 fastpath_fault STARTS fastpathd fastpath libfastpath_disk_shim.so)
 fastpath_test(fault_kill kill_test.cc TIMEOUT 400)
 fastpath_test(fault_disk disk_test.cc TIMEOUT 400)
 fastpath_test(fault_many_groups many_groups_test.cc TIMEOUT 400)
@@ -59,19 +57,20 @@ foreach(suite fault_kill fault_disk fault_many_groups fault_overload fault_debug
   set_tests_properties(${suite} PROPERTIES LABELS "slow;rocksdb")
 endforeach()
 
-fastpath_test_program(operations_tests 0 fastpath_fault)
+fastpath_test_program(operations_tests 0 fastpath_fault STARTS fastpathd fastpath)
 fastpath_test(fault_operations operations_test.cc TIMEOUT 600 LABELS slow rocksdb)
 fastpath_heavy_suite(fault_many_groups fault_growth fault_overload fault_operations)
 add_dependencies(operations_tests fastpathd fastpath)
 
 # A program of its own, because it leaves the machine's network for good.
-fastpath_test_program(network_fault_tests 0 fastpath_fault)
+fastpath_test_program(network_fault_tests 0 fastpath_fault STARTS fastpathd fastpath)
 target_sources(network_fault_tests PRIVATE network_test.cc)
 # These tests mostly wait, so four processes share them.
 add_test(NAME fault_network COMMAND sh -c
          "seq 0 3 | xargs -P4 -I% env GTEST_TOTAL_SHARDS=4 GTEST_SHARD_INDEX=% \"$0\""
          $<TARGET_FILE:network_fault_tests>)
 fastpath_cluster_suite(fault_network)
+fastpath_needs(fault_network ${FASTPATH_TEST_NEEDS})
 set_tests_properties(fault_network PROPERTIES TIMEOUT 900 LABELS "slow;rocksdb")
 add_dependencies(network_fault_tests fastpathd fastpath)
 
@@ -84,3 +83,5 @@ add_test(NAME fault_stretched COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRE
 fastpath_cluster_suite(fault_stretched)
 set_tests_properties(fault_stretched PROPERTIES TIMEOUT 400 LABELS "slow;rocksdb" ENVIRONMENT
   "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>;FASTPATH_CHECK_HISTORY=$<TARGET_FILE:check_history>;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/support")
+
+fastpath_needs(fault_disk fault_network fault_full_disk PACKAGES system)

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "partition/model/key.h"
 #include "tests/fault/raw_client.h"
+#include "tests/support/programs.h"
 
 namespace fastpath::fault {
 namespace {
@@ -19,8 +20,8 @@ std::string LastLines(const std::string& text, size_t bytes = 3000) {
 
 }  // namespace
 
-std::string ServerProgram() { return std::string(FASTPATH_BIN_DIR) + "/fastpathd"; }
-std::string CommandProgram() { return std::string(FASTPATH_BIN_DIR) + "/fastpath"; }
+std::string ServerProgram() { return BuiltProgram("fastpathd"); }
+std::string CommandProgram() { return BuiltProgram("fastpath"); }
 
 Cluster::Cluster(ClusterOptions options) : options_(options), folder_(options.name) {
   for (int i = 0; i < options_.nodes; ++i) {
@@ -72,8 +73,10 @@ std::vector<std::string> Cluster::ServerCommand(int node) const {
   std::vector<std::string> command;
   if (options_.network != nullptr) command = options_.network->prefix(node);
   if (options_.shim) {
-    command.insert(command.end(), {"/usr/bin/env", absl::StrCat("LD_PRELOAD=", FASTPATH_DISK_SHIM),
-                                   absl::StrCat("FASTPATH_DISK_SHIM=", ShimFile(node))});
+    command.insert(
+        command.end(),
+        {"/usr/bin/env", absl::StrCat("LD_PRELOAD=", BuiltProgram("libfastpath_disk_shim.so")),
+         absl::StrCat("FASTPATH_DISK_SHIM=", ShimFile(node))});
   }
   const std::vector<std::string> server = {
       options_.program.empty() ? ServerProgram() : options_.program,

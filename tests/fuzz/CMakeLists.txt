@@ -21,6 +21,7 @@ function(fuzz_target name)
   file(GLOB regressions CONFIGURE_DEPENDS regressions/${name}) # A target may have none.
   add_test(NAME ${target} COMMAND ${target} ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name} ${regressions})
   set_tests_properties(${target} PROPERTIES TIMEOUT 120 LABELS "one_thread;${ARG_LABELS}")
+  fastpath_needs(${target} PROGRAMS ${target})
 endfunction()
 
 if(NOT FASTPATH_FUZZ)

@@ -50,6 +50,10 @@ set_tests_properties(gateway_python_s3 gateway_python_memory PROPERTIES TIMEOUT 
 fastpath_cluster_suite(gateway_python_backups gateway_python_faults gateway_python_recovery gateway_python_replicas
                        gateway_python_s3 gateway_javascript)
 fastpath_heavy_suite(gateway_python_memory)
+fastpath_needs(gateway_javascript gateway_guide PACKAGES javascript)
+fastpath_needs(gateway_python_s3 gateway_python_memory PACKAGES seaweedfs)
+fastpath_needs(gateway_python_terraform PACKAGES tofu javascript haproxy)
+fastpath_needs(gateway_python_frame PACKAGES zsh)
 
 file(GLOB files CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/python python/test_*.py)
 get_property(named GLOBAL PROPERTY FASTPATH_GATEWAY_TESTS)

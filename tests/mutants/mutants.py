@@ -2,7 +2,7 @@
 """Plants the bugs of edits.txt, and runs the suites that must catch them (../MUTATIONS.md). Called by `tests/run --mutants`.
 
 mutants.py plant TREE [NAME]  copies the sources to TREE with every mutant behind a switch, and prints
-                              the targets to build there, for those whose name matches NAME
+                              a pattern of the suites, for those whose name matches NAME
 mutants.py judge TREE [NAME]  runs the suites that each mutant names, in the build of TREE
 
 plant fails if a mutant does not apply; judge, if one is not caught by each of its suites.
@@ -22,7 +22,7 @@ from pathlib import Path
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parent.parent
 
-# At the top of each changed file. The variable is read once a place.
+# At the top of each changed C++ file. The variable is read once a place.
 SWITCH = """#include <cstdlib>
 #include <cstring>
 #define MUTANT_IS_ON(name) ([] { \\
@@ -82,10 +82,12 @@ def planted(text, edits, problems):
     for after, before in zip(places, places[1:]):
         if before[1] > after[0]:
             problems.append(f"{before[2].mutant} and {after[2].mutant} change the same text")
+    is_shell = text.startswith(("#!", "# shellcheck"))
     for start, end, edit in places:
-        new = re.sub(r"\bMUTANT\b", f'MUTANT_IS_ON("{edit.mutant}")', edit.new)
+        switch = '[[ ${FASTPATH_MUTANT:-} == %s ]]' if is_shell else 'MUTANT_IS_ON("%s")'
+        new = re.sub(r"\bMUTANT\b", switch % edit.mutant, edit.new)
         text = text[:start] + new + text[end:]
-    return SWITCH + text
+    return text if is_shell else SWITCH + text
 
 
 def plant(tree, mutants):
@@ -111,11 +113,7 @@ def plant(tree, mutants):
             old.unlink()
     if problems:
         sys.exit("\n".join(problems))
-    targets = set()
-    for mutant in mutants:
-        for suite, _ in mutant.suites:
-            targets |= {"fastpathd", "fastpath"} if suite.startswith("gateway_") else {suite}
-    print("\n".join(sorted(targets)))
+    print(f"^({'|'.join(sorted({suite for mutant in mutants for suite, _ in mutant.suites}))})$")
 
 
 class Suites:
@@ -135,6 +133,8 @@ class Suites:
         environment = dict(os.environ, GTEST_FAIL_FAST="1", GTEST_FILTER=tests or "*",
                            FASTPATH_MUTANT=mutant, FASTPATH_SIM_SECONDS="60",
                            **dict(each.split("=", 1) for each in properties.get("ENVIRONMENT", [])))
+        if "python" in Path(test["command"][0]).name:
+            environment.update(GTEST_FILTER="*", FASTPATH_ONLY=tests.replace(":", " "))
         if suite == "sim_random":  # Its filter names a workload.
             environment.update(GTEST_FILTER="*", FASTPATH_SEED="1")
             if tests and mutant:

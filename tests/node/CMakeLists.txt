@@ -39,3 +39,6 @@ set_tests_properties(node_recover_region PROPERTIES TIMEOUT 300 LABELS "slow;roc
 add_test(NAME node_dev COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/dev_test.py)
 set_tests_properties(node_dev PROPERTIES TIMEOUT 300 LABELS "slow;rocksdb"
                      ENVIRONMENT "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>")
+
+fastpath_needs(node_console node_console_work PACKAGES javascript browser)
+fastpath_needs(node_dev PACKAGES system)

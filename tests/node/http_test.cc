@@ -44,7 +44,7 @@ TEST_F(HttpTest, AnswersAndCloses) {
 TEST_F(HttpTest, AnAddressOfIpv6KeepsItsBrackets) {
   HttpServer server(&executor_, [](const std::string&) { return HttpAnswer(); });
   const auto bound = server.Listen("[::1]:0");
-  if (!bound.ok()) GTEST_SKIP() << bound.status();
+  if (!bound.ok()) GTEST_SKIP() << "this machine has no IPv6: " << bound.status();
   EXPECT_TRUE(SplitHostPort(*bound)) << *bound;
 }
 

@@ -3,8 +3,10 @@
 if(FASTPATH_SANITIZE)
   return()
 endif()
+# Suites that install from the build cannot use a copy. A build waits for them: cluster/lib.sh.
+set(holding_build flock --shared --close ${CMAKE_BINARY_DIR})
 add_test(NAME package_find_package
-         COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/find_package_test.sh
+         COMMAND ${holding_build} ${CMAKE_CURRENT_SOURCE_DIR}/find_package_test.sh
          ${CMAKE_SOURCE_DIR} $<TARGET_FILE_DIR:fastpathd> ${CMAKE_BINARY_DIR} ${CMAKE_COMMAND})
 set_tests_properties(package_find_package PROPERTIES TIMEOUT 900 COST 500 LABELS "slow;rocksdb")
 add_test(NAME package_configure
@@ -22,16 +24,23 @@ set_tests_properties(package_manuals PROPERTIES TIMEOUT 60)
 add_test(NAME package_mounts COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/mounts_test.sh ${CMAKE_SOURCE_DIR})
 set_tests_properties(package_mounts PROPERTIES TIMEOUT 60 SKIP_RETURN_CODE 77)
 add_test(NAME package_mentions COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/mentions_test.py
-         ${CMAKE_SOURCE_DIR} $<TARGET_FILE_DIR:fastpathd>)
+         ${CMAKE_SOURCE_DIR} $<TARGET_FILE_DIR:fastpathd> ${CMAKE_BINARY_DIR})
 set_tests_properties(package_mentions PROPERTIES TIMEOUT 300)
-add_test(NAME package_pages COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/pages_test.py
+add_test(NAME package_pages COMMAND ${holding_build} ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/pages_test.py
          ${CMAKE_COMMAND} ${CMAKE_BINARY_DIR})
 set_tests_properties(package_pages PROPERTIES TIMEOUT 120)
-add_test(NAME package_archive COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/archive_test.sh
-         ${CMAKE_SOURCE_DIR} $<TARGET_FILE_DIR:fastpathd>)
+add_test(NAME package_archive COMMAND ${holding_build} ${CMAKE_CURRENT_SOURCE_DIR}/archive_test.sh
+         ${CMAKE_SOURCE_DIR} $<TARGET_FILE_DIR:fastpathd> ${CMAKE_BINARY_DIR})
 set_tests_properties(package_archive PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77 LABELS "slow;rocksdb")
 add_test(NAME package_actions COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/actions_test.sh ${CMAKE_SOURCE_DIR})
 set_tests_properties(package_actions PROPERTIES TIMEOUT 60)
 add_test(NAME package_workflows COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/linters_test.sh ${CMAKE_SOURCE_DIR} actionlint)
 add_test(NAME package_compose COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/linters_test.sh ${CMAKE_SOURCE_DIR} docker-compose)
 set_tests_properties(package_workflows package_compose PROPERTIES TIMEOUT 120 SKIP_RETURN_CODE 77)
+
+fastpath_needs(package_find_package ${FASTPATH_WITH_PAIR} TARGETS fastpath_repository PACKAGES git)
+fastpath_needs(package_pages TARGETS fastpathd fastpath fastpath-pair fastpath_repository)
+fastpath_needs(package_manuals package_mentions package_archive PROGRAMS fastpath-pair)
+fastpath_needs(package_mentions PROGRAMS fastpath-bench)
+fastpath_needs(package_archive PACKAGES patchelf)
+fastpath_needs(package_workflows package_compose PACKAGES linters)

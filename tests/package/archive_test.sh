@@ -12,7 +12,7 @@ make_archive=$root/cluster/package/make-archive
 
 step 'made, checked and unpacked'
 expect_refused 'build it first' "$make_archive" --build "$work" --out "$work/out"
-archive=$("$make_archive" --build "$bin/.." --out "$work/the out")
+archive=$("$make_archive" --build "$3" --out "$work/the out")
 (cd "$work/the out" && expect_said OK sha256sum --check "$archive.sha256")
 top="$work/any: folder"
 mkdir "$top" "$work/links" "$work/decoys"

@@ -9,13 +9,19 @@ cmake=$3
 configure_without() {
   "$cmake" -S "$root" -B "$work/without-$1" -G Ninja "-DCMAKE_DISABLE_FIND_PACKAGE_$1=ON" "${@:2}"
 }
-for package in GTest rapidcheck Python3; do
+for package in GTest Python3; do
   step "without $package"
   expect_said "configured without the tests, for this is not installed: $package" configure_without "$package"
 done
 
-step 'without a package of the benchmarks, when the tests are required'
-expect_refused 'the tests need benchmark' configure_without benchmark -DFASTPATH_TESTS=ON
+step 'when the tests are required'
+expect_refused 'the tests need GTest' configure_without GTest -DFASTPATH_TESTS=ON
+
+step 'without a package that only some suites need'
+expect_said 'Generating done' configure_without rapidcheck -DFASTPATH_TESTS=ON
+ninja -C "$work/without-rapidcheck" -t inputs all >"$work/all"
+grep -qx bin/raft_tests "$work/all" || fail 'the other tests are left out too'
+! grep -x bin/model_tests "$work/all" || fail 'the build would fail'
 
 step 'without RocksDB'
 expect_refused 'RocksDB' configure_without RocksDB

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Checks that the things which the manual mentions exist.
 
-    mentions_test.py ROOT BIN
+    mentions_test.py ROOT BIN BUILD
 
 It reads the code spans and code blocks of every page. Commands and flags are held against the programs' --help,
 configuration keys against the tables that read them, and files, metrics and other names against the sources.
@@ -50,7 +50,7 @@ def words(*folders):
 
 @functools.cache
 def suites():
-    listed = subprocess.run(["ctest", "--show-only", "--test-dir", BIN.parent], capture_output=True, text=True, check=True)
+    listed = subprocess.run(["ctest", "--show-only", "--test-dir", sys.argv[3]], capture_output=True, text=True, check=True)
     return set(re.findall(r"#\d+: (\w+)", listed.stdout))
 
 

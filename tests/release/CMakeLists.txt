@@ -4,6 +4,7 @@ foreach(source 2026-12-22/program.cc 2026-12-26/program.cc 2026-12-28/program.cc
   get_filename_component(day ${source} DIRECTORY)
   add_executable(release_program_${day} ${source})
   target_compile_options(release_program_${day} PRIVATE -O0)
+  fastpath_needs(release_client PROGRAMS release_program_${day})
 endforeach()
 target_link_libraries(release_program_2026-12-22 PRIVATE fastpath_client)
 target_link_libraries(release_program_2026-12-26 PRIVATE fastpath_repository)
@@ -18,16 +19,20 @@ add_library(release_shifted_clock MODULE shifted_clock.cc)
 target_link_libraries(release_shifted_clock PRIVATE ${CMAKE_DL_LIBS})
 
 function(release_suite name)
-  add_test(NAME release_${name} COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py
+  string(REGEX REPLACE "_.*" "" script ${name})
+  add_test(NAME release_${name} COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/${script}_test.py
                                         $<TARGET_FILE_DIR:fastpathd> ${ARGN})
   set_tests_properties(release_${name} PROPERTIES TIMEOUT 900 COST 500 LABELS "slow;rocksdb"
                        ENVIRONMENT "PROTOC=$<TARGET_FILE:protobuf::protoc>")
 endfunction()
 
-release_suite(data $<TARGET_FILE:release_shifted_clock>)
+release_suite(data $<TARGET_FILE:release_shifted_clock> others)
+release_suite(data_sample $<TARGET_FILE:release_shifted_clock> sample)
 release_suite(sites $<TARGET_FILE:release_shifted_clock>)
 release_suite(pair)
 release_suite(client ${PROJECT_BINARY_DIR}/cluster/package/cmake_install.cmake)
 release_suite(protocol)
 release_suite(names)
 release_suite(splits)
+fastpath_needs(release_pair release_client release_names release_splits ${FASTPATH_WITH_PAIR})
+fastpath_needs(release_splits PROGRAMS release_split_program)

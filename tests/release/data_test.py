@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 """Data of a release opens, and its backup restores.
 
-usage: data_test.py BIN SHIFTED_CLOCK [all|newest|earlier]
+usage: data_test.py BIN SHIFTED_CLOCK [all|sample|others]
 
-The last argument chooses the releases. The default is all.
+The sample is for the short run: the newest release's backup and scenes. The default is all.
 
 Each release has two archives of one node's folder: stopped.tar.xz after a clean stop, killed.tar.xz after
 kill -9. A node of today starts on each and finds exactly the recorded state, takes writes, and finds all of it again
@@ -26,8 +26,6 @@ from frames import Connection  # noqa: E402
 from node import Node, folder  # noqa: E402
 from recorded import check_answer, clock_at, contains, json_lines, master_key_flags, releases, split_groups, unpack  # noqa: E402
 from scenes import SCENES, check_scene  # noqa: E402
-
-CHOICES = {"all": slice(None), "newest": slice(-1, None), "earlier": slice(-1)}
 
 
 class Expected:
@@ -157,31 +155,38 @@ def check_backup(programs, release, below):
     node.end(signal.SIGKILL)
 
 
+def check_folders(programs, release):
+    for archive in ("stopped.tar.xz", "killed.tar.xz"):
+        with folder() as below:
+            node, expected = check(programs, release, archive, below)
+            if archive.startswith("killed"):
+                check_replacement(programs, node, expected, below)
+            else:
+                if not split_groups(release):
+                    check_migration(node, expected)
+                check_splits(node, expected)
+                node.end()
+        print(f"{release.name}: {archive}")
+
+
+def check_backup_and_scenes(programs, release):
+    if (release / "backup.tar.xz").exists():
+        with folder() as below:
+            check_backup(programs, release, below)
+        print(f"{release.name}: backup.tar.xz")
+    for name in SCENES:
+        if (release / f"{name}.json").exists():
+            check_scene(programs, release, name, sys.argv[2])
+            print(f"{release.name}: {name}.tar.xz")
+
+
 def main():
     choice = " ".join(sys.argv[3:]) or "all"
-    if len(sys.argv) < 3 or choice not in CHOICES:
+    if len(sys.argv) < 3 or choice not in ("all", "sample", "others"):
         sys.exit(__doc__)
-    programs = pathlib.Path(sys.argv[1])
-    for release in releases()[CHOICES[choice]]:
-        for archive in ("stopped.tar.xz", "killed.tar.xz"):
-            with folder() as below:
-                node, expected = check(programs, release, archive, below)
-                if archive.startswith("killed"):
-                    check_replacement(programs, node, expected, below)
-                else:
-                    if not split_groups(release):
-                        check_migration(node, expected)
-                    check_splits(node, expected)
-                    node.end()
-            print(f"{release.name}: {archive}")
-        if (release / "backup.tar.xz").exists():
-            with folder() as below:
-                check_backup(programs, release, below)
-            print(f"{release.name}: backup.tar.xz")
-        for name in SCENES:
-            if (release / f"{name}.json").exists():
-                check_scene(programs, release, name, sys.argv[2])
-                print(f"{release.name}: {name}.tar.xz")
+    checks = [(each, release) for release in releases() for each in (check_folders, check_backup_and_scenes)]
+    for each, release in {"all": checks, "sample": checks[-1:], "others": checks[:-1]}[choice]:
+        each(pathlib.Path(sys.argv[1]), release)
 
 
 if __name__ == "__main__":

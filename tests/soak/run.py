@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Runs the simulation and real faults for hours, in short rounds that add up over any number of starts.
 
-You can interrupt it at any time: only the current round is lost. Several may run at once. Build first, with tests/run.
+You can interrupt it at any time: only the current round is lost. Several may run at once. Build first, with tests/run --all.
 The ledger of the rounds stays in --folder, beside their logs.
 Exit codes: 0 the goals are reached; 1 a failure is open; 2 it cannot run; 3 hours are still missing.
 """

@@ -15,3 +15,8 @@ add_test(NAME style_tidy COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_
 set_tests_properties(style_tidy PROPERTIES LABELS style TIMEOUT 10800 SKIP_RETURN_CODE 77 PROCESSORS 2)
 set_tests_properties(style_shell PROPERTIES TIMEOUT 1200) # Without a cache it computes for a minute.
 set_tests_properties(style_tidy style_shell style_format PROPERTIES COST 500) # Too long for the end of the run.
+
+get_property(suites DIRECTORY PROPERTY TESTS)
+fastpath_needs(${suites} PACKAGES lint) # tests/run --lint runs the suites of this kind.
+fastpath_needs(style_tidy TARGETS fastpath_generated)
+set_property(TEST style_tidy APPEND PROPERTY LABELS tells) # The run ends with this suite's last line.

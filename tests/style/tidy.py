@@ -6,8 +6,8 @@ fastpath/lint below XDG_CACHE_HOME or ~/.cache.
 
 A run ends after FASTPATH_TIDY_SECONDS (300), or soon after a finding. It takes the newest changes first: uncommitted
 files, then by git's history. Sources that only include a changed header come last. It lists the sources that it left,
-also in tidy_left.txt in the build folder, and the next run continues with them. With FASTPATH_LONG=1 it checks every
-source, without a time limit, and trusts no cached result.
+and the next run continues with them. With FASTPATH_LONG=1 it checks every source, without a time limit, and trusts no
+cached result.
 
 Ends with 0 if nothing was found, and with 1 if something was. The findings of a clang-tidy that is not version 16 are
 only advice: they end it with 77.
@@ -248,7 +248,6 @@ def main() -> int:
     left = [f"left: {source.path}\n" for sources in rounds for source in sources if source not in checked]
     report = "".join(left) + (f"tidy: {len(project.sources)} sources: {len(project.sources) - len(due)} cached, "
                               f"{len(checked)} checked, {len(left)} left; {failed} batches with findings\n")
-    (build / "tidy_left.txt").write_text(report, encoding="utf-8")
     print(report.splitlines()[-1] if failed else report.rstrip())  # A long list would hide the findings.
     return TIDY.code_for_findings() if failed else 0
 

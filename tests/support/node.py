@@ -19,11 +19,14 @@ import tempfile
 import time
 import unittest
 
+import parts
 import skips
 
 unittest.TextTestRunner.resultclass = skips.Result
+unittest.runner.TextTestRunner = parts.Runner
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
+BUILD = pathlib.Path(os.environ.get("FASTPATH_BUILD", ROOT / ".build/release"))
 TIMEOUT_S = 60
 PORTS = ("client", "peer", "http", "gateway")  # A node has these ports, in a row.
 PORTS_PER_NODE = 10  # cluster/up puts its nodes this far apart.
@@ -87,16 +90,25 @@ def ask(port, path, method="GET", body=None, headers=None):
         connection.close()
 
 
+def _failures():
+    """A context that a test has entered by enterContext sees no exception."""
+    result = skips.Result.running
+    return len(result.failures + result.errors) if result else 0
+
+
 @contextlib.contextmanager
 def folder():
     """A new folder below the working directory, kept if the test fails."""
     path = pathlib.Path(tempfile.mkdtemp(prefix="nodes_", dir=os.getcwd()))
+    passed, before = False, _failures()
     try:
         yield path
-    except BaseException:
-        print(f"kept for inspection: {path}", flush=True)
-        raise
-    shutil.rmtree(path)
+        passed = _failures() == before
+    finally:
+        if passed:
+            shutil.rmtree(path)
+        else:
+            print(f"kept for inspection: {path}", flush=True)
 
 
 class CommandLine:

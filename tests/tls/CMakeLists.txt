@@ -8,3 +8,4 @@ foreach(suite ports peers changeover sdks)
   set_tests_properties(tls_${suite} PROPERTIES TIMEOUT 300 COST 500 LABELS "slow;rocksdb"
                        ENVIRONMENT "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>")
 endforeach()
+fastpath_needs(tls_sdks ${FASTPATH_WITH_PAIR} PACKAGES javascript)

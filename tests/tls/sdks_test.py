@@ -7,6 +7,7 @@ from nodes import BIN, ROOT, Case, main, output, run
 
 sys.path.insert(0, str(ROOT / "tests/support"))
 import npm  # noqa: E402
+from node import BUILD  # noqa: E402
 from node import PORTS_PER_NODE, free_ports  # noqa: E402
 
 BOTO3 = "import boto3; print(boto3.client('dynamodb').get_item(TableName='products', Key={'sku': {'S': 'lamp-1'}})['Item'])"
@@ -16,7 +17,7 @@ new DynamoDB().getItem({ TableName: 'products', Key: { sku: { S: 'lamp-1' } } })
 
 class Sdks(Case):
     def test_aws_env_is_enough(self):
-        packages = BIN.parent / "tests/gateway/javascript"
+        packages = BUILD / "tests/gateway/javascript"
         npm.install(ROOT / "tests/gateway/javascript", packages)
         self.folder.chmod(0o755)  # PostgreSQL does not run as root.
         data = self.folder / "data"

@@ -1,42 +1,7 @@
 // `fastpath-pair`: keeps tables of Fastpath as PostgreSQL's are.
-#include <string>
-
-#include "client/hybrid/commands/commands.h"
-#include "client/hybrid/commands/log.h"
-#include "client/usage/usage.h"
+#include "client/hybrid/commands/command_line.h"
 #include "partition/protocol/build_version.h"
 
-namespace {
-
-constexpr char kFooter[] = R"(Exit codes:
-  0  ok; `run`: it was told to end, and did so in order
-  1  refused: PostgreSQL, Fastpath or this machine need a change, which the message names
-  2  wrong command line or mapping file)";
-
-}  // namespace
-
 int main(int argc, char** argv) {
-  using namespace fastpath::hybrid;
-  OpenLog();
-  CLI::App app("Pairs PostgreSQL with Fastpath: committed rows become items in Fastpath.",
-               "fastpath-pair");
-  Exit exit = kOk;
-  app.set_version_flag("--version", std::string("fastpath-pair ") + fastpath::kBuildVersion);
-  app.footer(kFooter);
-  app.require_subcommand(1);
-  AddCheck(app, exit);
-  AddInit(app, exit);
-  AddLoad(app, exit);
-  AddRun(app, exit);
-  AddStatus(app, exit);
-  AddBackfill(app, exit);
-  AddVerify(app, exit);
-  AddWait(app, exit);
-  AddOwed(app, exit);
-  AddSetAside(app, exit);
-  AddMode(app, exit);
-  AddShape(app, exit);
-  AddReadOnly(app, exit);
-  AddDrop(app, exit);
-  return fastpath::usage::Parse(app, argc, argv) == fastpath::usage::Parsed::kWrong ? kUsage : exit;
+  return fastpath::hybrid::RunCommandLine(argc, argv, fastpath::kBuildVersion);
 }

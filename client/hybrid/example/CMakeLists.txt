@@ -1,4 +1,4 @@
-# fastpath-example: built only if its HTTP library is installed, as `run` and tests/run do.
+# fastpath-example: built only if its HTTP library is installed, as `run` and its tests do.
 pkg_check_modules(httplib QUIET IMPORTED_TARGET cpp-httplib)
 if(NOT httplib_FOUND)
   return()

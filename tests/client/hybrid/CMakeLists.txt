@@ -17,6 +17,10 @@ fastpath_test_level(hybrid_write_rows 0)
 function(pair_suite name)
   add_test(NAME ${name} COMMAND ${ARGN})
   fastpath_cluster_suite(${name})
+  fastpath_needs(${name} ${FASTPATH_WITH_PAIR})
+  if(name MATCHES "_pg18$")
+    fastpath_needs(${name} PACKAGES postgresql-18)
+  endif()
   set_tests_properties(${name} PROPERTIES TIMEOUT 900 LABELS "slow;rocksdb"
                        SKIP_RETURN_CODE 77 ENVIRONMENT "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>")
 endfunction()
@@ -35,8 +39,6 @@ pair_suite(hybrid_fresh_pg18 ${here}/on_postgres_18 ${python} ${here}/fresh_test
 pair_suite(hybrid_restores ${python} ${here}/restores_test.py)
 pair_suite(hybrid_migrations ${python} ${here}/migrations/migrations_test.py)
 pair_suite(hybrid_fresh_proof ${python} ${here}/fresh_proof_test.py)
-add_custom_target(hybrid_fresh_proof) # The mutants' run builds a suite by its name.
-add_dependencies(hybrid_fresh_proof fastpathd fastpath fastpath-pair)
 pair_suite(hybrid_migrations_pg18 ${here}/on_postgres_18 ${python}
            ${here}/migrations/migrations_test.py --first 1001)
 pair_suite(hybrid_queries ${python} ${here}/queries/queries_test.py)
@@ -49,6 +51,11 @@ endforeach()
 add_executable(hybrid_report_runner report_runner.cc)
 target_link_libraries(hybrid_report_runner PRIVATE fastpath_repository)
 fastpath_test_level(hybrid_report_runner 0)
+
+fastpath_needs(hybrid_reports hybrid_silence PROGRAMS hybrid_report_runner)
+fastpath_needs(hybrid_verify PROGRAMS hybrid_own_writes)
+fastpath_needs(hybrid_write_behind PROGRAMS hybrid_write_rows)
+fastpath_needs(hybrid_fresh_proof PACKAGES javascript)
 
 add_subdirectory(example)
 add_subdirectory(repository)

@@ -188,7 +188,7 @@ class Writer:
 
 
 def start_readers(cluster: pair.Fastpath, port: int) -> "subprocess.Popen[str]":
-    packages = pair.BIN.parent / "tests/gateway/javascript"
+    packages = pair.support.BUILD / "tests/gateway/javascript"
     npm.install(pair.ROOT / "tests/gateway/javascript", packages)
     key, secret = (cluster.data / "gateway.keys").read_text(encoding="utf-8").split()
     variables = {"NODE_PATH": str(packages / "node_modules"), "AWS_EC2_METADATA_DISABLED": "true", "AWS_DEFAULT_REGION": "us-east-1",

@@ -18,3 +18,5 @@ set(modules ${PROJECT_SOURCE_DIR}/tests/support:${PROJECT_SOURCE_DIR}/tests/clie
 set_tests_properties(client_mirror_moving PROPERTIES TIMEOUT 900 LABELS "slow;rocksdb" RESOURCE_LOCK runtime_client
   ENVIRONMENT "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>;PYTHONPATH=${modules}")
 fastpath_cluster_suite(client_mirror_moving)
+fastpath_needs(client_mirror_moving PACKAGES javascript tofu)
+fastpath_needs(client_mirror_others PACKAGES javascript moto)

@@ -14,3 +14,4 @@ if(NOT FASTPATH_SANITIZE) # Sanitizers allow no preloaded library.
   set_property(TEST triggers_failures APPEND PROPERTY ENVIRONMENT
                "FASTPATH_SHIFTED_CLOCK=$<TARGET_FILE:release_shifted_clock>")
 endif()
+fastpath_needs(triggers_lambda PACKAGES javascript)

@@ -12,7 +12,6 @@ import shlex
 import sys
 import tempfile
 import unittest
-from typing import Iterator
 from unittest import mock
 
 import harness
@@ -83,17 +82,12 @@ class ShortenedScans(GatewayTest):
         self.assertEqual([path for path in list(cluster().release.hidden) if path.startswith("Call.forward_scan")], [])
 
 
-def tests_in(suite: unittest.TestSuite) -> Iterator[unittest.TestCase]:
-    for each in suite:
-        yield from tests_in(each) if isinstance(each, unittest.TestSuite) else [each]
-
-
 def chosen_tests(version: int, names: list[str]) -> unittest.TestSuite:
     lines = pathlib.Path(__file__).with_suffix(".txt").read_text(encoding="utf-8").splitlines()
     rules = [line.split() for line in lines if line and not line.startswith("#")]
     names = names or [name for kind, *more in rules if kind == "always" or (kind == "long" and effort.LONG) for name in more]
     too_new = [pattern for kind, *more in rules if kind.isdigit() and int(kind) > version for pattern in more]
-    return unittest.TestSuite(test for test in tests_in(unittest.defaultTestLoader.loadTestsFromNames(names))
+    return unittest.TestSuite(test for test in support.parts.cases_of(unittest.defaultTestLoader.loadTestsFromNames(names))
                               if not any(fnmatch.fnmatchcase(test.id(), f"{pattern}*") for pattern in too_new))
 
 

@@ -10,3 +10,4 @@ add_test(NAME hybrid_repository COMMAND ${FASTPATH_DEBIAN_PYTHON} -B
 fastpath_cluster_suite(hybrid_repository)
 set_tests_properties(hybrid_repository PROPERTIES TIMEOUT 900 LABELS "slow;rocksdb"
                      ENVIRONMENT "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>")
+fastpath_needs(hybrid_repository ${FASTPATH_WITH_PAIR} PACKAGES prometheus)

@@ -27,14 +27,14 @@ def shell(text):
 
 
 def run(**suites):
-    """Returns the exit code, and the output from ctest's summary on."""
+    """Returns the exit code, and the output from ctest's summary to the list of failures."""
     with tempfile.TemporaryDirectory() as build:
         pathlib.Path(build, "CTestTestfile.cmake").write_text("".join(
             f"add_test({name} {' '.join(f'[=[{word}]=]' for word in command)})\n"
             f"set_tests_properties({name} PROPERTIES SKIP_RETURN_CODE 77)\n" for name, command in suites.items()))
-        done = subprocess.run([HERE / "run_suites", build], env={"PATH": os.environ["PATH"], "PYTHONPATH": HERE},
+        done = subprocess.run([HERE / "main.py", "run", build], env={"PATH": os.environ["PATH"], "PYTHONPATH": HERE.parent / "support"},
                               capture_output=True, errors="replace", check=False)
-    return done.returncode, done.stdout[done.stdout.index("% tests passed"):]
+    return done.returncode, done.stdout[done.stdout.index("% tests passed"):].partition("\nFAILED: ")[0]
 
 
 class Skips(unittest.TestCase):

@@ -1,0 +1,89 @@
+# shellcheck shell=bash
+# Finds what the chosen suites need, and installs it. tests/run sources it after cluster/lib.sh.
+
+# edited_sources: prints the uncommitted sources as a list of CMake. Many of them compile faster in their units.
+edited_sources() {
+  local sources
+  [[ -e ${root:?}/.git ]] || return 0
+  mapfile -t sources < <(git -C "$root" --no-optional-locks status --porcelain --no-renames --untracked-files=all -- '*.cc' 2>/dev/null | cut -c4-)
+  ((${#sources[@]} > 16)) || (IFS=';' && say "${sources[*]}")
+}
+
+# configure_if_changed PRESET: Ninja notices changed files by itself, but neither other options nor new packages.
+configure_if_changed() {
+  local folder=$root/.build/$1 installed=/var/lib/dpkg/status
+  if [[ -e $installed && $folder/build.ninja -nt $installed ]] &&
+    grep -qxF FASTPATH_TESTS:STRING=ON "$folder/CMakeCache.txt" &&
+    grep -qxF "FASTPATH_EDITED:STRING=${edited:-}" "$folder/CMakeCache.txt"; then
+    (lock_build "$1" && quietly "$folder-configure.log" ninja -C "$folder" build.ninja)
+  else
+    configure "$1"
+  fi
+}
+
+# plan PRESET OPTION...: sets the arrays suites, kinds and targets. The options are those of main.py.
+plan() {
+  local lines
+  lines=$("$root/tests/runner/main.py" needs "$root/.build/$1" "${@:2}") || exit
+  # shellcheck disable=SC2034 # The caller reads them.
+  { read -ra suites && read -ra kinds && read -ra targets; } <<<"$lines"$'\n\n'
+}
+
+# install_kinds KIND...: installs Debian's packages for these kinds of fastpath_needs.
+install_kinds() { (($# == 0)) || install_packages "${@/#/test-}"; }
+
+# all_kinds: prints those that have packages of Debian.
+all_kinds() { awk '!/^#/ && sub(/^test-/, "", $2) { print $2 }' "$root/cluster/packages.txt" | sort -u; }
+
+# install_from_conda_for KIND...: installs the programs that Debian 12 lacks, or has in an older version.
+install_from_conda_for() {
+  local kind
+  for kind; do
+    case $kind in
+      seaweedfs) [[ -n ${FASTPATH_WEED:-} ]] || install_from_conda SeaweedFS seaweedfs 'seaweedfs>=4.18' ;;
+      postgresql-18) install_from_conda 'PostgreSQL 18' postgresql-18 'postgresql=18' ;;
+      linters) install_from_conda 'actionlint and docker-compose' linters actionlint docker-compose ;;
+      moto) [[ -n ${FASTPATH_MOTO:-} ]] || install_from_conda moto moto 'moto>=5.1' flask flask-cors ;;
+      tofu) [[ -n ${FASTPATH_TERRAFORM:-} ]] ||
+        install_from_conda "OpenTofu with AWS's provider" tofu opentofu=1.11.5 terraform-provider-aws=6.46.0 ;;
+    esac
+  done
+}
+
+# unpack_release COMMIT: puts its sources into .build/released-COMMIT. Fails if git's history lacks it.
+unpack_release() {
+  local tree=$root/.build/released-$1
+  [[ ! -d $tree ]] || return 0
+  if ! git -C "$root" cat-file -e "$1" 2>/dev/null; then
+    say "this checkout lacks the commit $1, so its programs are not run"
+    return 1
+  fi
+  rm -rf "$tree.new" && mkdir -p "$tree.new"
+  git -C "$root" archive "$1" | tar -x -C "$tree.new" || die "cannot unpack the commit $1"
+  mv "$tree.new" "$tree"
+}
+
+# build_released: builds the released programs that the chosen suites run. release_splits and
+# hybrid_migrations need the clients of the last release before splits. everything and
+# fault_operations need the last release.
+build_released() {
+  local tree=$root/.build/released-c603aa2
+  if [[ -z ${FASTPATH_RELEASED:-} && ${suites[*]} =~ release_splits|hybrid_migrations ]] && unpack_release c603aa2; then
+    if [[ ! -e $tree/split_program.cc ]]; then
+      sed -i 's/"-O2 -g1"/"-O0"/' "$tree/CMakeLists.txt" # This halves the time of the build.
+      printf '%s\n' 'add_executable(release_split_program split_program.cc)' \
+        'target_link_libraries(release_split_program PRIVATE fastpath_client)' >>"$tree/CMakeLists.txt"
+    fi
+    cp -p "$root/tests/release/split_program.cc" "$tree"
+    root=$tree with_tests=OFF build release fastpath fastpath-pair release_split_program
+    export FASTPATH_RELEASED=$tree/.build/release/bin
+  fi
+  tree=$root/.build/released-d9b23a2
+  if [[ -z ${FASTPATH_LAST_RELEASE:-} && ${suites[*]} =~ everything|fault_operations ]] && unpack_release d9b23a2; then
+    root=$tree with_tests=OFF build release fastpathd fastpath fastpath-pair
+    export FASTPATH_LAST_RELEASE=$tree/.build/release/bin
+  fi
+  [[ -z ${FASTPATH_RELEASED:-} ]] || export FASTPATH_OLD_BIN=${FASTPATH_OLD_BIN:-$FASTPATH_RELEASED}
+  [[ -z ${FASTPATH_LAST_RELEASE:-} ]] ||
+    export FASTPATH_OLD_SERVER=${FASTPATH_OLD_SERVER:-$FASTPATH_LAST_RELEASE/fastpathd}
+}
