@@ -65,8 +65,14 @@ void LoopDisk::PowerCut() {
   close(folder);
 }
 
+// A mount namespace that another process has made meanwhile keeps the dead filesystem alive, and
+// the same image would give that filesystem again. So this mounts a copy.
 void LoopDisk::Remount() {
   Unmount();
+  const std::string copy = image_ + ".new";
+  if (Run("/bin/cp", absl::StrCat("--sparse=always ", image_, " ", copy))) {
+    std::filesystem::rename(copy, image_);
+  }
   Mount();
   EXPECT_EQ(why_not_, "");
 }
