@@ -5,6 +5,7 @@
 set -euo pipefail
 # shellcheck source=tests/cluster/lib.sh
 source "$(dirname "${BASH_SOURCE[0]}")/../cluster/lib.sh"
+bin=$3/bin # The archive is made from the build, which may be newer than the copy of its programs.
 for tool in patchelf dpkg-query; do
   command -v "$tool" >/dev/null || { say "skipped: there is no $tool" && exit 77; }
 done
