@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Makes the archive from the built programs, and runs it from another place. containers_test.sh also runs it in
 # systems that have none of its libraries.
-#   archive_test.sh ROOT BIN
+#   archive_test.sh ROOT BIN BUILD
 set -euo pipefail
 # shellcheck source=tests/cluster/lib.sh
 source "$(dirname "${BASH_SOURCE[0]}")/../cluster/lib.sh"

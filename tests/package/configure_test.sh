@@ -19,9 +19,9 @@ expect_refused 'the tests need GTest' configure_without GTest -DFASTPATH_TESTS=O
 
 step 'without a package that only some suites need'
 expect_said 'Generating done' configure_without rapidcheck -DFASTPATH_TESTS=ON
-ninja -C "$work/without-rapidcheck" -t inputs all >"$work/all"
-grep -qx bin/raft_tests "$work/all" || fail 'the other tests are left out too'
-! grep -x bin/model_tests "$work/all" || fail 'the build would fail'
+ninja -C "$work/without-rapidcheck" -t commands all >"$work/all"
+grep -q bin/raft_tests "$work/all" || fail 'the other tests are left out too'
+! grep -q bin/model_tests "$work/all" || fail 'the build would fail'
 
 step 'without RocksDB'
 expect_refused 'RocksDB' configure_without RocksDB
