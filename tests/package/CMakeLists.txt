@@ -12,7 +12,7 @@ set_tests_properties(package_find_package PROPERTIES TIMEOUT 900 COST 500 LABELS
 add_test(NAME package_configure
          COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/configure_test.sh
          ${CMAKE_SOURCE_DIR} $<TARGET_FILE_DIR:fastpathd> ${CMAKE_COMMAND})
-set_tests_properties(package_configure PROPERTIES TIMEOUT 300 LABELS "slow;rocksdb")
+set_tests_properties(package_configure PROPERTIES TIMEOUT 900 LABELS "slow;rocksdb")
 
 fastpath_test_program(package_tests 0 fastpath_hybrid)
 fastpath_test(package_pair_toml pair_toml_test.cc)

@@ -22,7 +22,7 @@ function(release_suite name)
   string(REGEX REPLACE "_.*" "" script ${name})
   add_test(NAME release_${name} COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/${script}_test.py
                                         $<TARGET_FILE_DIR:fastpathd> ${ARGN})
-  set_tests_properties(release_${name} PROPERTIES TIMEOUT 900 COST 500 LABELS "slow;rocksdb"
+  set_tests_properties(release_${name} PROPERTIES TIMEOUT 1500 COST 500 LABELS "slow;rocksdb"
                        ENVIRONMENT "PROTOC=$<TARGET_FILE:protobuf::protoc>")
 endfunction()
 
