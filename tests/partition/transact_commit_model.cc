@@ -3,6 +3,9 @@
 // one session twice, and another sends the same token. Messages come late or twice, any condition
 // may fail, any waiting step may give way, and leaders fail. Each rule is also left out once, and
 // the search must then find a violation.
+//
+// The transaction may only check its second item. Attempts then share that lock, and a stranger
+// writes the item at any time: a single write, a merge, or a group that commits last.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -28,6 +31,8 @@ enum class Broken {
   kLoggedCancellations,
   kAskingAboutTheSession,
   kResolvingEarlierAttempts,
+  kWritersWaitForAllHolders,
+  kARowForEachHolder,
 };
 
 // An id, or an answer: the id of the transaction that was committed.
@@ -38,12 +43,13 @@ constexpr Id kWithoutLocks = 7;  // Committed in one entry, or by two phases.
 constexpr size_t kAttempts = 2;
 
 struct Item {
-  Id lock = kNoId;
   Id token = kNoId;
   std::array<Id, 2> answers = {kNoId, kNoId};  // By session.
-  uint8_t writes = 0;
-  uint8_t revoked = 0;   // Claims up to this one.
-  uint8_t prepared = 0;  // A bit for each id, like `records`.
+  uint8_t writes = 0;                          // Or committed checks.
+  uint8_t revoked = 0;                         // Claims up to this one.
+  uint8_t prepared = 0;                        // A bit for each id, like the next three.
+  uint8_t locks = 0;
+  uint8_t outdated = 0;  // The stranger has written since the Prepare.
   uint8_t records = 0;
 };
 struct Home {
@@ -74,6 +80,7 @@ struct Universe {
   std::array<bool, 2> told_cancelled{};
   std::array<bool, 2> committed{};
   bool told_too_early = false;
+  bool committed_outdated = false;
   bool split = false;
   uint8_t failovers = 0;
 };
@@ -81,10 +88,11 @@ struct Universe {
 int SessionOf(int try_number) { return try_number == 2 ? 1 : 0; }
 
 std::string_view ViolationIn(const Universe& world) {
+  if (world.committed_outdated) return "committed on an outdated check";
   for (const int i : {0, 1}) {
     const Item& item = world.items[i];
     const Item& other = world.items[1 - i];
-    const bool follows = other.lock != kNoId && (item.records >> other.lock & 1) != 0;
+    const bool follows = (item.records & other.locks) != 0;
     if (item.writes > 1) return "written twice";
     if (item.writes > other.writes && !follows) return "torn";
     if (world.told_cancelled[i] && world.committed[i]) return "cancelled, and committed";
@@ -98,6 +106,7 @@ class Search {
     bool token = true;
     int tries = 2;  // The third is the other caller's.
     int failovers = 2;
+    bool checks = false;
   };
   Search(Size size, Broken broken) : size_(size), broken_(broken) {}
 
@@ -125,11 +134,12 @@ class Search {
     for (int t = 0; t < size_.tries; ++t) ExpandTry(now, t);
     for (size_t a = 0; a < kAttempts; ++a) ExpandAttempt(now, a);
     for (const int i : {0, 1}) {
-      Take(now, [&](Universe& w) { Settle(w, i); });
+      for (Id id = 0; id < Id{kAttempts}; ++id) Take(now, [&](Universe& w) { Settle(w, i, id); });
       Take(now, [&](Universe& w) { ResolveAndForget(w, i); });
       if (now.failovers < size_.failovers) Take(now, [&](Universe& w) { FailOver(w, i); });
     }
     Take(now, [](Universe& w) { w.split = true; });
+    if (size_.checks) Take(now, [&](Universe& w) { WriteAsStranger(w); });
   }
 
   // --- the home
@@ -183,8 +193,8 @@ class Search {
   void RunTwoPhases(Universe& w, int t, bool holds) const {
     const int session = SessionOf(t);
     if (AnswerAtHome(w, session) != kNoId || !GetsToken(w, t)) return;
-    for (const Item& item : w.items) {
-      holds = holds && item.lock == kNoId && item.answers[session] == kNoId;
+    for (const int i : {0, 1}) {
+      holds = holds && IsFree(w, i) && w.items[i].answers[session] == kNoId;
     }
     if (holds) WriteBoth(w, session);
     w.home.claim = 0;
@@ -264,8 +274,8 @@ class Search {
     Attempt& attempt = w.attempts[a];
     Item& item = w.items[1 - PlaceOf(w, a)];
     const Id id = IdOf(w, a);
-    if ((item.prepared >> id & 1) == 0 && holds && item.lock == kNoId) {
-      item.lock = id;
+    if ((item.prepared >> id & 1) == 0 && holds && IsFree(w, 1 - PlaceOf(w, a))) {
+      item.locks |= 1 << id;
       item.prepared |= 1 << id;
     }
     attempt.prepare_under_way = false;
@@ -290,7 +300,10 @@ class Search {
     Item& item = w.items[PlaceOf(w, a)];
     attempt.stage = Attempt::kAborting;
     if (AnswersWithoutTrial(w, attempt.by)) return;
-    if (!attempt.possible || !holds || item.lock != kNoId) return Record(w, attempt.by, kCancelled);
+    if (!attempt.possible || !holds || !IsFree(w, PlaceOf(w, a))) {
+      return Record(w, attempt.by, kCancelled);
+    }
+    w.committed_outdated = (w.items[1 - PlaceOf(w, a)].outdated >> IdOf(w, a) & 1) != 0;
     attempt.stage = Attempt::kDone;
     ++item.writes;
     item.records |= 1 << IdOf(w, a);
@@ -320,6 +333,8 @@ class Search {
   // A split of the decider has the same effect: jobs end, and the leader stops serving.
   void FailOver(Universe& w, int i) const {
     ++w.failovers;
+    // The next leader has loaded the locks from their rows, as after a split or a snapshot.
+    if (broken_ == Broken::kARowForEachHolder) w.items[i].locks = std::bit_floor(w.items[i].locks);
     for (size_t a = 0; a < kAttempts; ++a) {
       if (w.attempts[a].stage != Attempt::kUnused && PlaceOf(w, a) == i) {
         w.attempts[a].deposed = true;
@@ -329,10 +344,21 @@ class Search {
 
   // --- locks
 
-  // A request meets the item's lock, and asks the other group.
-  void Settle(Universe& w, int i) const {
-    const Id id = w.items[i].lock;
-    if (id == kNoId) return;
+  bool IsFree(const Universe& w, int i) const {
+    return w.items[i].locks == 0 || (size_.checks && i == 1);
+  }
+
+  void WriteAsStranger(Universe& w) const {
+    Item& item = w.items[1];
+    const uint8_t before = item.locks;
+    if (before != 0) Settle(w, 1, static_cast<Id>(std::countr_zero(before)));
+    const bool hasty = broken_ == Broken::kWritersWaitForAllHolders && item.locks != before;
+    if (item.locks == 0 || hasty) item.outdated = item.prepared;
+  }
+
+  // A request meets a lock of the item, and asks the other group.
+  void Settle(Universe& w, int i, Id id) const {
+    if ((w.items[i].locks >> id & 1) == 0) return;
     if ((w.items[1 - i].records >> id & 1) != 0) return Resolve(w.items[i], id, true);
     for (size_t a = 0; a < kAttempts; ++a) {
       const Attempt& attempt = w.attempts[a];
@@ -355,8 +381,8 @@ class Search {
   }
 
   static void Resolve(Item& item, Id id, bool commit) {
-    if (item.lock != id) return;
-    item.lock = kNoId;
+    if ((item.locks >> id & 1) == 0) return;
+    item.locks &= ~(1 << id);
     if (commit) ++item.writes;
   }
 
@@ -374,10 +400,13 @@ class Search {
 
 TEST(CommitModel, NoOrderOfStepsBreaksATransaction) {
   const int failovers = std::getenv("FASTPATH_LONG") == nullptr ? 0 : 2;
-  for (const Search::Size size : {Search::Size{.token = false}, Search::Size{},
-                                  Search::Size{.tries = 3, .failovers = failovers}}) {
+  for (const Search::Size size :
+       {Search::Size{.token = false}, Search::Size{}, Search::Size{.token = false, .checks = true},
+        Search::Size{.failovers = failovers, .checks = true},
+        Search::Size{.tries = 3, .failovers = failovers}}) {
     Search search(size, Broken::kNothing);
-    EXPECT_EQ(search.Run(), "") << size.tries << " tries, token: " << size.token;
+    EXPECT_EQ(search.Run(), "") << size.tries << " tries, token: " << size.token
+                                << ", checks: " << size.checks;
     std::printf("%zu states\n", search.states());
   }
 }
@@ -391,6 +420,9 @@ TEST(CommitModel, EachRuleIsNeeded) {
   EXPECT_EQ(run(Broken::kLoggedCancellations), "cancelled, and committed");
   EXPECT_EQ(run(Broken::kAskingAboutTheSession), "cancelled, and committed");
   EXPECT_EQ(run(Broken::kResolvingEarlierAttempts), "answered before its writes");
+  const auto check = [](Broken rule) { return Search({.checks = true}, rule).Run(); };
+  EXPECT_EQ(check(Broken::kWritersWaitForAllHolders), "committed on an outdated check");
+  EXPECT_EQ(check(Broken::kARowForEachHolder), "torn");
 }
 
 }  // namespace
