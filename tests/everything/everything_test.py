@@ -148,6 +148,9 @@ class Everything(unittest.TestCase):
             self.begin_split(kill[1])
             self.mark(self.marks[-1][1])
             self.suffer(kill, (outside,))
+        if self.s3:  # The short tests have no time for these.
+            one, other = self.shuffled(list(self.world.regions))
+            self.suffer((faults.blocked_logs, one), (faults.crashed_node, other, self.dice.randrange(3)))
 
     def judge_end(self):
         self.say("the faults have ended")

@@ -1,6 +1,9 @@
 """Each fault lasts for its `with` block, and gives a function that tells whether it may hold a workload up."""
 
 import contextlib
+import fcntl
+import os
+import signal
 
 from pair import BIN, eventually
 from workloads import Orders
@@ -27,6 +30,35 @@ def killed_node(world, region, place):
         region.nodes[place].kill()
         yield nobody
         assert "does not answer" in str(world.status(region)["warnings"]), f"{region.name} looks healthy without a node"
+
+
+@contextlib.contextmanager
+def crashed_node(world, region, place):
+    with _disturbed(world, region, [region.nodes[place]]):
+        region.nodes[place].end(signal.SIGSEGV)
+        yield nobody
+    world.crashed.add(region)
+    assert "last_run_crashed" in region.nodes[place].log()
+    eventually("status tells the crash", lambda: world.OWN_CRASH in str(world.status(region)["warnings"]))
+
+
+@contextlib.contextmanager
+def blocked_logs(world, region):
+    """All nodes stop together, and then run with a full pipe as their log."""
+    def restart(log):
+        with _disturbed(world, region, region.nodes):
+            for node in region.nodes:
+                node.process.terminate()
+                node.log_pipe = log
+            assert [node.process.wait() for node in region.nodes] == [0] * len(region.nodes)
+    reader, writer = os.pipe()
+    os.write(writer, b"\n" * fcntl.fcntl(writer, fcntl.F_GETPIPE_SZ))
+    restart(writer)
+    yield nobody
+    eventually("status names the logs", lambda: "cannot log" in str(world.status(region)["warnings"]))
+    restart(None)
+    os.close(reader)
+    os.close(writer)
 
 
 @contextlib.contextmanager

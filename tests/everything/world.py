@@ -86,6 +86,7 @@ class Sdk:
 
 class World:
     """All but the pair runs once it is constructed, and ends with the ExitStack `stack`."""
+    OWN_CRASH = "crashed 1 time(s)"
 
     def __init__(self, stack, programs, data, s3):
         """Without the server `s3`, the archives are in a folder."""
@@ -102,6 +103,7 @@ class World:
                     f"archive_interval_ms = 2000\n[log]\nsegment_bytes = {1 << 20}\n{s3_settings}")
         self.regions = stack.enter_context(Regions(programs, data, round_trip_ms=20, nodes=3, secure=True, settings=settings))
         self.east, self.west = self.regions
+        self.crashed = set()  # The regions in which the test has crashed a node.
         for region in self.regions:
             region.endpoint = ",".join(node.address("client") for node in region.nodes)
         session = boto3.session.Session()
@@ -138,9 +140,9 @@ class World:
         return status
 
     def warnings(self):
-        """All that the regions and the pair complain of, except the test's own kills."""
+        """All that the regions and the pair complain of, except the test's own kills and crashes."""
         found = [f"{region.name}: {warning}" for region in self.regions for warning in self.status(region)["warnings"]
-                 if "ended without a shutdown" not in warning]
+                 if "ended without a shutdown" not in warning and not (region in self.crashed and self.OWN_CRASH in warning)]
         checks = [region.ask("/healthz/region", "gateway", place) for region in self.regions for place in range(len(region.nodes))]
         status = self.pair.run("status")
         return found + [body for code, body in checks if code != 200] + ([status.stdout + status.stderr] if status.returncode else [])

@@ -142,6 +142,7 @@ class NodeProcess:
 
     def __init__(self, programs, log_file):
         self.program, self.log_file, self.process = pathlib.Path(programs) / "fastpathd", log_file, None
+        self.log_pipe = None  # If set, the next start writes to this descriptor instead.
         self.ports = dict(zip(PORTS, itertools.count(free_ports(len(PORTS)))))
 
     def address(self, port):
@@ -150,7 +151,8 @@ class NodeProcess:
 
     def launch(self, *arguments, **variables):
         """The kernel kills the node when the calling thread ends."""
-        with open(self.log_file, "ab") as log:
+        with open(self.log_file, "ab") as file:
+            log = self.log_pipe or file
             self.process = subprocess.Popen(["setpriv", "--pdeathsig=KILL", self.program, *arguments],
                                             env={**os.environ, **variables}, stdout=log, stderr=log, stdin=subprocess.DEVNULL)
 

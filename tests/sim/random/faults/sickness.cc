@@ -1,5 +1,8 @@
 // Nodes that are neither sound nor dead (node/health/DESIGN.md). Each fault strikes once in a
 // round.
+#include <algorithm>
+#include <set>
+
 #include "tests/sim/random/part.h"
 
 namespace fastpath::sim::mix {
@@ -106,9 +109,37 @@ class Poison final : public Sickness {
   }
 };
 
+// Several nodes get SIGTERM at once, perhaps on full disks. Nothing may keep them from ending.
+class JointStop final : public Sickness {
+ public:
+  using Sickness::Sickness;
+
+ private:
+  void Afflict(size_t machine) override {
+    const bool full = random_.OneIn(3);
+    std::set<size_t> stopped;
+    for (size_t other = 0; other < cluster().size(); ++other) {
+      if (!cluster().up(other) || (other != machine && random_.OneIn(3))) continue;
+      if (full) cluster().FillDisk(other);
+      cluster().Stop(other);
+      stopped.insert(other);
+    }
+    // Other faults may freeze a node for minutes, or start it again before this one looks.
+    const auto has_ended = [this](size_t each) {
+      return !cluster().up(each) || !cluster().process(each)->draining();
+    };
+    stage_.world().WaitFor([&] { return std::ranges::all_of(stopped, has_ended); }, 300 * kSecond);
+    for (const size_t each : stopped) {
+      EXPECT_TRUE(has_ended(each)) << "machine " << each << " does not end";
+      if (full) cluster().FreeDisk(each);
+      cluster().Start(each);
+    }
+  }
+};
+
 [[maybe_unused]] const bool kSicknesses =
     Register<LongFreeze>({"freeze", 10}) && Register<Limp>({"limp", 20}) &&
-    Register<Firewall>({"firewall", 20}) && Register<Poison>({"poison", 10});
+    Register<Firewall>({"firewall", 20}) && Register<Poison>({"poison", 10}) && Register<JointStop>({"stop", 15});
 
 }  // namespace
 }  // namespace fastpath::sim::mix
