@@ -46,35 +46,94 @@ bool MessageKnown(const Message& message, const Reflection* reflection,
   return true;
 }
 
+bool Known(const api::Path& path) { return Flat(path) && std::ranges::all_of(path.steps(), Flat); }
+
+bool Known(const api::Operand& operand) {
+  if (operand.has_path()) {
+    return Flat(operand) && Known(operand.path());
+  }
+  return operand.has_value() ? Flat(operand) : FullyKnownTree(operand);
+}
+
+bool Known(const api::Comparison& test) {
+  return Flat(test) && api::Comparator_IsValid(test.op()) && Known(test.left()) &&
+         Known(test.right());
+}
+
+bool Known(const api::Condition& condition) {
+  switch (condition.kind_case()) {
+    case api::Condition::kComparison:
+      return Flat(condition) && Known(condition.comparison());
+    case api::Condition::kExists:
+      return Flat(condition) && Known(condition.exists());
+    case api::Condition::kNotExists:
+      return Flat(condition) && Known(condition.not_exists());
+    case api::Condition::kAll:
+      return Flat(condition) && Flat(condition.all()) &&
+             std::ranges::all_of(condition.all().list(),
+                                 [](const api::Condition& part) { return Known(part); });
+    default:
+      return FullyKnownTree(condition);
+  }
+}
+
+bool Known(const api::SetValue& value) {
+  if (value.has_operand()) {
+    return Flat(value) && Known(value.operand());
+  }
+  if (!value.has_plus() && !value.has_minus()) {
+    return FullyKnownTree(value);
+  }
+  const api::SetValue::Binary& sum = value.has_plus() ? value.plus() : value.minus();
+  return Flat(value) && Flat(sum) && Known(sum.left()) && Known(sum.right());
+}
+
+bool Known(const api::UpdateTree& tree) {
+  const auto known_set = [](const api::SetAction& set) {
+    return Flat(set) && Known(set.path()) && Known(set.value());
+  };
+  const auto known_action = [](const api::ValueAction& action) {
+    return Flat(action) && Known(action.path());
+  };
+  return Flat(tree) && std::ranges::all_of(tree.set(), known_set) &&
+         std::ranges::all_of(tree.remove(), [](const api::Path& path) { return Known(path); }) &&
+         std::ranges::all_of(tree.add(), known_action) &&
+         std::ranges::all_of(tree.delete_(), known_action);
+}
+
 bool Known(const api::Put& put) {
   return Flat(put) && api::ReturnValues_IsValid(put.return_values()) &&
-         (!put.has_condition() || FullyKnownTree(put.condition()));
+         (!put.has_condition() || Known(put.condition()));
 }
 
 bool Known(const api::Update& update) {
   return Flat(update) && api::ReturnValues_IsValid(update.return_values()) && Flat(update.key()) &&
-         FullyKnownTree(update.update()) &&
-         (!update.has_condition() || FullyKnownTree(update.condition()));
+         Known(update.update()) && (!update.has_condition() || Known(update.condition()));
 }
 
 bool Known(const api::ConditionCheck& check) {
-  return Flat(check) && Flat(check.key()) && FullyKnownTree(check.condition());
+  return Flat(check) && Flat(check.key()) && Known(check.condition());
 }
 
 bool Known(const api::Delete& del) {
   return Flat(del) && api::ReturnValues_IsValid(del.return_values()) && Flat(del.key()) &&
-         (!del.has_condition() || FullyKnownTree(del.condition()));
+         (!del.has_condition() || Known(del.condition()));
 }
 
 bool Known(const api::Project& project) { return Flat(project) && Flat(project.key()); }
 
-// command::Write and api::WriteRequest have these in common.
+// command::Write, api::WriteRequest and api::TransactItem have these in common.
 template <typename Write>
-bool KnownWrite(const Write& write) {
-  return Flat(write) && Flat(write.session()) && (!write.has_put() || Known(write.put())) &&
+bool KnownOperation(const Write& write) {
+  return Flat(write) && (!write.has_put() || Known(write.put())) &&
          (!write.has_update() || Known(write.update())) &&
          (!write.has_delete_() || Known(write.delete_())) &&
          (!write.has_project() || Known(write.project()));
+}
+
+template <typename Write>
+bool KnownWrite(const Write& write) {
+  return Flat(write.session()) && KnownOperation(write);
 }
 
 }  // namespace
@@ -107,11 +166,24 @@ bool KnownWrites(const google::protobuf::RepeatedPtrField<command::Write>& write
   });
 }
 
+bool Known(const command::Transact::Commit& commit) {
+  const api::TransactWriteResult& result = commit.result();
+  return Flat(commit) && Flat(result) && std::ranges::all_of(result.stamps(), Flat) &&
+         std::ranges::all_of(result.capacity(), FullyKnownTree) &&
+         std::ranges::all_of(result.projected(), FullyKnownTree) &&
+         std::ranges::all_of(result.reasons(), [](const api::TransactReason& reason) {
+           return Flat(reason) && api::Code_IsValid(reason.code());
+         });
+}
+
 bool Known(const command::Transact& transact) {
+  if (transact.has_resolve()) {
+    return Flat(transact) && Flat(transact.resolve());
+  }
   if (transact.has_begin()) {
     return Flat(transact) && Flat(transact.begin()) && Flat(transact.begin().session()) &&
            KnownWrites(transact.begin().writes()) &&
-           (!transact.begin().has_commit() || FullyKnownTree(transact.begin().commit()));
+           (!transact.begin().has_commit() || Known(transact.begin().commit()));
   }
   if (transact.has_prepare()) {
     return Flat(transact) && Flat(transact.prepare()) && Flat(transact.prepare().session()) &&
@@ -180,6 +252,13 @@ bool FullyKnown(const command::Merge& merge) {
 }
 
 bool FullyKnown(const api::WriteRequest& request) { return KnownWrite(request); }
+
+bool FullyKnown(const api::TransactWriteRequest& request) {
+  return Flat(request) && Flat(request.session()) &&
+         std::ranges::all_of(request.items(), [](const api::TransactItem& item) {
+           return KnownOperation(item) && (!item.has_check() || Known(item.check()));
+         });
+}
 
 bool FullyKnown(const api::QueryRequest& request) {
   return KnownRead(request) && Flat(request.sort()) && Flat(request.sort().between());

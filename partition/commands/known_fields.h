@@ -10,10 +10,11 @@
 
 namespace fastpath::partition {
 
-// Explicit code checks ordinary writes. Only trees and rare commands need reflection.
+// Explicit code checks ordinary writes. Only rare expressions and commands need reflection.
 bool FullyKnown(const command::Command& command);
 bool FullyKnown(const command::Merge& merge);
 bool FullyKnown(const api::WriteRequest& request);
+bool FullyKnown(const api::TransactWriteRequest& request);
 bool FullyKnown(const api::QueryRequest& request);
 bool FullyKnown(const api::ScanRequest& request);
 // Any message, by reflection.

@@ -189,7 +189,7 @@ std::optional<Refusal> AdmitItem(const Catalog& catalog, const api::TransactItem
 
 std::optional<Refusal> CheckTransact(const api::TransactWriteRequest& request,
                                      int least_items = 1) {
-  if (!FullyKnownTree(request)) {
+  if (!FullyKnown(request)) {
     return Refusal{api::UNIMPLEMENTED,
                    "the transaction has a field that this server does not know"};
   }

@@ -210,20 +210,23 @@ TEST_F(StateStops, AnItemRowThatIsNone) {
   EXPECT_TRUE(absl::IsDataLoss(replica_->Apply(log_.After(replica_->machine().applied().index))));
 }
 
-// Visits every message type that a command can contain, once per operation and transaction step,
-// because each of those has its own checks.
-void ForEveryMessage(const std::function<void(command::Command&, Message*)>& check) {
-  std::set<std::pair<std::string, const google::protobuf::Descriptor*>> seen;
+// Visits every field of a message type that a Root can contain, once per operation and transaction
+// step, because each of those has its own checks. A message's fields are visited after each field
+// that leads to it.
+template <class Root = command::Command, class Check>
+void ForEveryMessage(const Check& check) {
+  std::set<std::pair<std::string, std::vector<const FieldDescriptor*>>> seen;
   using Way = std::vector<const FieldDescriptor*>;
   std::function<void(const google::protobuf::Descriptor*, Way)> visit =
       [&](const google::protobuf::Descriptor* type, Way way) {
         std::string from;
         for (size_t i = 0; i < std::min<size_t>(way.size(), 2); ++i) from += way[i]->name() + ".";
+        const Way last_two(way.end() - std::min<ptrdiff_t>(std::ssize(way), 2), way.end());
         // A check outside a transaction is always refused, so skip its contents.
-        if (from == "write.check." || !seen.emplace(from, type).second) {
+        if (from == "write.check." || !seen.emplace(from, last_two).second) {
           return;
         }
-        command::Command command;
+        Root command;
         Message* innermost = &command;
         for (const FieldDescriptor* field : way) {
           innermost = field->is_repeated()
@@ -239,7 +242,7 @@ void ForEveryMessage(const std::function<void(command::Command&, Message*)>& che
           }
         }
       };
-  visit(command::Command::descriptor(), {});
+  visit(Root::descriptor(), {});
   EXPECT_GT(seen.size(), 100u);
 }
 
@@ -249,6 +252,15 @@ TEST(KnownFields, AnUnknownFieldIsFoundInEveryMessageOfACommand) {
     innermost->GetReflection()->MutableUnknownFields(innermost)->AddVarint(1000, 1);
     EXPECT_FALSE(FullyKnown(command)) << innermost->GetDescriptor()->full_name();
   });
+}
+
+TEST(KnownFields, AnUnknownFieldIsFoundInEveryMessageOfATransaction) {
+  ForEveryMessage<api::TransactWriteRequest>(
+      [](api::TransactWriteRequest& request, Message* innermost) {
+        EXPECT_TRUE(FullyKnown(request)) << request.DebugString();
+        innermost->GetReflection()->MutableUnknownFields(innermost)->AddVarint(1000, 1);
+        EXPECT_FALSE(FullyKnown(request)) << request.DebugString();
+      });
 }
 
 TEST(KnownFields, AnUnknownEnumeratorIsFoundInEveryMessageOfACommand) {
