@@ -21,7 +21,7 @@ namespace fastpath::node::apply_policy {
 inline constexpr Micros kNoticeDelay_us = 2'000;
 // The time between two batches of a group, unless kWorthApplying notices or entries wait.
 inline constexpr Micros kGatherTime_us = 100'000;
-inline constexpr size_t kWorthApplying = 16;
+inline constexpr size_t kWorthApplying = 64;
 // So many entries are applied without waiting for a tick. Within a large batch a session's answer
 // is often recorded and dropped again, and then never written.
 inline constexpr size_t kEntryLimit = 256;
