@@ -116,7 +116,7 @@ class Node {
   }
 
   bool built() const { return server_ != nullptr; }  // The views below need it.
-  bool draining() const { return draining_; }  // Shutdown has begun.
+  bool draining() const { return draining_; }        // Shutdown has begun.
   bool healthy() const;            // It serves, and reaches a leader of every group.
   std::string WhyUnready() const;  // Why /readyz answers 503. It may be called at any time.
   Health& health() const { return *health_; }

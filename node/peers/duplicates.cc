@@ -107,7 +107,8 @@ void Transport::NoteDuplicate(const Session& session, const peer::Hello& hello, 
 void Transport::Knock(const std::string& address, std::function<void()> done) {
   auto& link = one_shots_[++last_one_shot_];
   link = std::make_unique<Link>(this, 0, address, Link::Purpose::kKnock);
-  link->Call({}, kKnockTimeout_us,
+  peer::Call nothing;
+  link->Call(nothing, kKnockTimeout_us,
              [done = std::move(done)](const absl::StatusOr<peer::Answer>&) { done(); });
 }
 

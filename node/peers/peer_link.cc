@@ -95,7 +95,7 @@ void Transport::Link::SendFrame(absl::Cord frame) {
   waiting_.push_back(std::move(frame));
 }
 
-void Transport::Link::Call(peer::Call call, Micros timeout, Answered done) {
+void Transport::Link::Call(peer::Call& call, Micros timeout, Answered done) {
   if (connection_ != nullptr && connection_->buffered_bytes() > owner_->limits_.peer_buffer_bytes) {
     std::vector<Pending> refused;
     refused.push_back({0, std::move(done)});

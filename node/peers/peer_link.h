@@ -43,7 +43,7 @@ class Transport::Link {
   Link(Transport* owner, raft::NodeId node, std::string address, Purpose purpose = Purpose::kTalk);
 
   void Send(const raft::Message& message);
-  void Call(peer::Call call, Micros timeout, Answered done);
+  void Call(peer::Call& call, Micros timeout, Answered done);  // Sets its id.
   void FlushMessages();
   void Beat(Micros now);  // Sends what waits, or an empty frame.
   void Tick(Micros now);

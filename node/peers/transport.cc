@@ -3,6 +3,8 @@
 #include <spdlog/spdlog.h>
 
 #include <algorithm>
+#include <array>
+#include <cstddef>
 #include <cstdlib>
 #include <utility>
 
@@ -18,6 +20,7 @@ namespace fastpath::node {
 namespace {
 
 constexpr size_t kSessionLimit = 1024;
+constexpr size_t kUsualCallBytes = 4096;  // Such a call is parsed on the stack.
 constexpr Micros kGreetingTimeout_us = 5'000'000;
 // Of what a refused caller says about itself, messages repeat only so much.
 constexpr size_t kShownIdBytes = 16;
@@ -105,9 +108,14 @@ void Transport::FlushLinks() {
 }
 
 void Transport::Call(raft::NodeId to, peer::Call call, Micros timeout, Answered done) {
-  if (to != identity_->node) return LinkTo(to).Call(std::move(call), timeout, std::move(done));
+  CallShared(to, std::make_shared<peer::Call>(std::move(call)), timeout, std::move(done));
+}
+
+void Transport::CallShared(raft::NodeId to, std::shared_ptr<peer::Call> call, Micros timeout,
+                           Answered done) {
+  if (to != identity_->node) return LinkTo(to).Call(*call, timeout, std::move(done));
   executor_->Post(lifetime_.Guard([this, call = std::move(call), done = std::move(done)]() mutable {
-    handlers_.call(identity_->node, call, [done = std::move(done)](peer::Answer answer) mutable {
+    handlers_.call(identity_->node, *call, [done = std::move(done)](peer::Answer answer) mutable {
       std::move(done)(std::move(answer));
     });
   }));
@@ -118,7 +126,7 @@ void Transport::CallAddress(const std::string& address, peer::Call call, Micros 
   const uint64_t id = ++last_one_shot_;
   auto& link = one_shots_[id];
   link = std::make_unique<Link>(this, 0, address);
-  link->Call(std::move(call), timeout, std::move(done));
+  link->Call(call, timeout, std::move(done));
 }
 
 bool Transport::IsRemoved(raft::NodeId node) const {
@@ -481,7 +489,9 @@ absl::Status Transport::TakeMessages(raft::NodeId from, std::string_view body) {
 }
 
 void Transport::TakeCall(uint64_t session, raft::NodeId from, std::string_view body) {
-  peer::Call call;
+  alignas(std::max_align_t) std::array<char, kUsualCallBytes> room;
+  google::protobuf::Arena arena(room.data(), room.size());
+  peer::Call& call = *google::protobuf::Arena::CreateMessage<peer::Call>(&arena);
   if (!call.ParseFromArray(body.data(), static_cast<int>(body.size()))) {
     return EndSession(session, "call does not parse");
   }

@@ -96,6 +96,8 @@ class Transport final : public raft::Transport {
   // `done` runs once, never inside the call: Unavailable when the link breaks,
   // DeadlineExceeded after `timeout`. A call to this very node works too.
   void Call(raft::NodeId to, peer::Call call, Micros timeout, Answered done);
+  // For a caller that keeps the call for another try. It must not change it until `done` runs.
+  void CallShared(raft::NodeId to, std::shared_ptr<peer::Call> call, Micros timeout, Answered done);
   // On a connection of its own, to the node at `address`, whichever it is.
   void CallAddress(const std::string& address, peer::Call call, Micros timeout, Answered done);
 

@@ -165,6 +165,7 @@ class Replica final : public raft::StateMachine {
   // the monotonic time `until`. `since` is its rank.
   void ProposeInTurn(command::Command command, partition::Stamp since, Micros until,
                      ProposedDone done);
+  bool NeedsTurn(const command::Transact& step) const;  // Otherwise Propose does the same.
   // Likewise for Reads::Observe. Younger requests then leave the items alone until EndRead, but for
   // at most `read_us`. Requires serving().
   void ObserveInTurn(std::shared_ptr<Observation> observation, Rank rank, Micros until,

@@ -112,16 +112,16 @@ void Replica::WriteInTurn(HeldWrite& held) {
   ProposeWrite(&command, std::move(held.done));
 }
 
+bool Replica::NeedsTurn(const command::Transact& step) const {
+  if (!serving() || !(step.has_begin() || step.has_prepare())) return false;
+  return partition::TakesLocks(step) || !queue_.idle() || !machine_->state().locks.empty();
+}
+
 void Replica::ProposeInTurn(command::Command command, partition::Stamp since, Micros until,
                             ProposedDone done) {
   const command::Transact& transact = command.transact();
-  if (!serving() || !(transact.has_begin() || transact.has_prepare())) {
-    return Propose(&command, std::move(done));
-  }
+  if (!NeedsTurn(transact)) return Propose(&command, std::move(done));
   const bool locks = partition::TakesLocks(transact);
-  if (!locks && queue_.idle() && machine_->state().locks.empty()) {
-    return Propose(&command, std::move(done));
-  }
   ItemQueue::Request request{.rank = {since, transact.id()},
                              .use = locks ? ItemQueue::Use::kLock : ItemQueue::Use::kWrite,
                              .bytes = command.ByteSizeLong(),

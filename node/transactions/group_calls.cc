@@ -75,7 +75,7 @@ void GroupCalls::Try(std::shared_ptr<Pending> pending) {
         static_cast<uint32_t>(std::min<Micros>(pending->deadline - now, UINT32_MAX)));
   }
   const Micros timeout = std::min(kTryTimeout_us, pending->deadline - now);
-  env_.transport->Call(leader, pending->call, timeout, heard);
+  env_.transport->CallShared(leader, {pending, &pending->call}, timeout, std::move(heard));
 }
 
 void GroupCalls::Heard(const std::shared_ptr<Pending>& pending,

@@ -70,8 +70,11 @@ void Transactions::SignForAttempt(const Job& job, peer::TransactStep& step) {
 // A cancellation passes through the log too: a Prepare may have failed only because an earlier
 // attempt has committed.
 void Transactions::ProposeCommit(Job& job) {
+  // A second Commit only cancels, so the first can have the writes.
+  auto writes = std::move(*job.begin.mutable_transact()->mutable_begin()->mutable_writes());
   command::Command command = job.begin;
   command::Transact::Begin& begin = *command.mutable_transact()->mutable_begin();
+  *begin.mutable_writes() = std::move(writes);
   *begin.mutable_commit() = job.coordinator.TakeCommit();
   if (begin.commit().items().empty()) begin.clear_writes();
   Propose(job, std::move(command), [this](Job* living, const Proposed& proposed) {

@@ -59,15 +59,16 @@ inline std::string TransactIdOf(std::string client, uint64_t sequence) {
 api::TransactWriteResult ResultForClient(api::TransactWriteResult result);
 
 // Proposes a step in the job's group. `done` gets the job, or null if it has ended.
-template <typename Done>
-void Transactions::Propose(Job& job, command::Command command, Done done) {
+template <typename Command, typename Done>
+void Transactions::Propose(Job& job, Command&& command, Done done) {
   Replica* replica = shard_->Find(job.group);
   if (replica == nullptr) return Lost(job.id, api::UNKNOWN, "the replica is gone");
+  auto heard = lifetime_.Guard([this, id = job.id, number = job.number, done = std::move(done)](
+                                   const Proposed& proposed) { done(Find(id, number), proposed); });
+  // Only a command that may wait is copied.
+  if (!replica->NeedsTurn(command.transact())) return replica->Propose(&command, std::move(heard));
   const Micros until = env_.clock->Monotonic() + TurnFor(job).wait_us();
-  replica->ProposeInTurn(
-      std::move(command), job.since, until,
-      lifetime_.Guard([this, id = job.id, number = job.number, done = std::move(done)](
-                          const Proposed& proposed) { done(Find(id, number), proposed); }));
+  replica->ProposeInTurn(std::forward<Command>(command), job.since, until, std::move(heard));
 }
 
 }  // namespace fastpath::node

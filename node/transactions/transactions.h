@@ -113,8 +113,8 @@ class Transactions {
   void ResolveEarlier(Job& job, const command::Outcome& outcome);
   void NoteVersion(raft::GroupId group, const peer::TransactStepResult& result);
   bool HasVersion(raft::GroupId group, uint32_t version) const;
-  template <typename Done>
-  void Propose(Job& job, command::Command command, Done done);
+  template <typename Command, typename Done>
+  void Propose(Job& job, Command&& command, Done done);
   void Adopt(Replica& replica);
   void AdoptLater(raft::GroupId group);
   void FlushForget(raft::GroupId group);

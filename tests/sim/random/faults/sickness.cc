@@ -139,7 +139,8 @@ class JointStop final : public Sickness {
 
 [[maybe_unused]] const bool kSicknesses =
     Register<LongFreeze>({"freeze", 10}) && Register<Limp>({"limp", 20}) &&
-    Register<Firewall>({"firewall", 20}) && Register<Poison>({"poison", 10}) && Register<JointStop>({"stop", 15});
+    Register<Firewall>({"firewall", 20}) && Register<Poison>({"poison", 10}) &&
+    Register<JointStop>({"stop", 15});
 
 }  // namespace
 }  // namespace fastpath::sim::mix
