@@ -401,6 +401,7 @@ bool Follower::IsNewRow(const std::string& mapping, const RowChange& change, siz
 
 // A copy brings the row, but cannot tell that its item has the drafts of an earlier one.
 absl::Status Follower::ForwardKey(const Mappings::KeyTaker& taker, const RowChange& change) {
+  if (begin_.commit < taker.drafts->gap.end) return absl::OkStatus();  // The copy doubts it.
   const std::string& name = taker.keys->name();
   const auto rows = taker.keys->mapping.Projections(change, position_);
   if (absl::IsInvalidArgument(rows.status())) return absl::OkStatus();  // No item has such a key.

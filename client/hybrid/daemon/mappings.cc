@@ -134,6 +134,7 @@ absl::Status Mappings::Publish(bool new_pair) {
   {
     std::lock_guard lock(mutex_);
     if (absl::Status status = ReadRecords(); !status.ok()) return status;
+    ResumeDrafts();
   }
   // A new pair that is refused changes nothing in PostgreSQL.
   for (const bool mend : {false, true}) {
@@ -271,6 +272,7 @@ absl::Status Mappings::LookLocked() {
     }
     entry->judged = status.ok();
   }
+  for (Entry& entry : entries_) NoteCleanLook(entry);
   Tell();
   return status;
 }
@@ -319,9 +321,10 @@ absl::Status Mappings::Judge(Entry& entry) {
   const bool first = before.fingerprint.shape.empty();
   if (const std::string why = first ? "" : WhyCopy(entry, record.fingerprint);
       first || !why.empty()) {
-    const bool blind = entry.mapping.EndsDrafts() && IsBlind(entry);
-    record.doubts_drafts |= blind;
-    return entry.unready.empty() ? Copy(entry, std::move(record), why) : Suspend(entry, why, blind);
+    const Blindness blindness = BlindnessOf(entry);
+    OpenGap(entry, blindness, record);
+    return entry.unready.empty() ? Copy(entry, std::move(record), why)
+                                 : Suspend(entry, why, blindness);
   }
   if (record.state == State::kLive && !record.sweep) record.prefixes = prefixes;
   if (record.state == State::kLive) record.seeded = SeededNames(entry.mapping);
@@ -355,24 +358,14 @@ std::string Mappings::WhyCopy(const Entry& entry, const Fingerprint& now) {
       [this](const Family::Member& partition) { return survey_.IsEmpty(partition); });
 }
 
-// Whether a key may have got another row, and the stream will not tell the seeder.
-bool Mappings::IsBlind(const Entry& entry) {
-  const MappingRecord& record = entry.record;
-  return record.state == State::kStopped || record.generation != generation_ ||
-         record.space != entry.space ||
-         MayHideNewRows(record.fingerprint, entry.proof(), [this](const Family::Member& partition) {
-           return survey_.IsEmpty(partition);
-         });
-}
-
 absl::Status Mappings::Stop(Entry& entry, const Hazard& problem) {
   MappingRecord record = entry.record;
   const bool known = record.state == State::kStopped && record.reason == problem.Text();
   if (known && entry.skipped) return absl::OkStatus();
   record.seeded = SeededOf(record, entry.mapping);
   record.seeded = StillSeeded(record, unbroken_since_);
-  record.generation = generation_;
-  record.doubts_drafts = entry.mapping.EndsDrafts();
+  const bool same_log = std::exchange(record.generation, generation_) == generation_;
+  OpenGap(entry, same_log ? Blindness::kLaterRows : Blindness::kAllRows, record);
   record.cause = problem.cause;
   record.reason = problem.Text();
   if (absl::Status status = records_.Stop(entry.mapping.name, record); !status.ok()) return status;
@@ -395,6 +388,7 @@ absl::Status Mappings::Copy(Entry& entry, MappingRecord record, const std::strin
   if (old)
     std::erase_if(record.seeded, [&](const std::string& name) { return !Has(seeded, name); });
   record.doubts_drafts &= old && entry.mapping.EndsDrafts() && !record.seeded.empty();
+  if (absl::Status status = CloseGap(record); !status.ok()) return status;
   record.generation = generation_;
   record.shape_at = std::max(looked_at_, at + 1);
   record.expected = entry.proof().source.rows.rows;

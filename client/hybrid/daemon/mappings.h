@@ -5,6 +5,7 @@
 //   mappings_targets.cc   prepares the tables in Fastpath
 //   mappings_stream.cc    binds the stream's descriptions of tables
 //   mappings_copies.cc    hands out the copies, and saves their progress
+//   mappings_drafts.cc    decides which drafts a repair doubts
 //   mappings_restores.cc  notices tables of Fastpath that were deleted or restored
 //
 // Every decision is saved in Fastpath before the stream continues, so it survives a crash.
@@ -34,7 +35,9 @@
 #include "client/hybrid/daemon/wait_room.h"
 #include "client/hybrid/mapping/pair_config.h"
 #include "client/hybrid/projector/counters.h"
+#include "client/hybrid/projector/fingerprint.h"
 #include "client/hybrid/projector/restores.h"
+#include "client/hybrid/projector/seeds.h"
 #include "client/hybrid/rows/binding.h"
 #include "client/hybrid/state/mode.h"
 #include "client/hybrid/state/records.h"
@@ -65,7 +68,7 @@ class Mappings {
   // A mapping that leaves the rows to its copy, but needs the keys of new ones.
   struct KeyTaker {
     BindingPtr keys;
-    std::shared_ptr<const Names> drafts;  // A new row replaces these.
+    std::shared_ptr<const DoubtedDrafts> drafts;  // A new row replaces these.
   };
   struct Bindings {
     std::vector<BindingPtr> list;
@@ -82,7 +85,7 @@ class Mappings {
   absl::Status OnTruncate(const std::string& name, const Position& position);
   // True: a copy will bring the mapping's commits up to `at`, so its backlog can be dropped.
   absl::StatusOr<bool> CopyAgain(const std::string& name, const std::string& why, Lsn at);
-  // The key of a new row up to `at` will not reach the seeder. Saves that a copy must doubt all
+  // The key of a new row up to `at` will not reach the seeder. Saves that a copy must doubt
   // drafts.
   absl::Status MissNewRow(const std::string& name, Lsn at);
   // Tells the waiting programs that searches of earlier streams may have seen every commit until
@@ -139,6 +142,11 @@ class Mappings {
 
  private:
   using Clock = std::chrono::steady_clock;
+  // A look that has found nothing that hides new rows.
+  struct CleanLook {
+    uint32_t oldest_open;
+    Lsn position;
+  };
   struct Entry {
     Mapping mapping;
     MappingRecord record;
@@ -167,6 +175,9 @@ class Mappings {
     std::string open_run = {};  // The copy for which `open_copy` got its number.
     Position truncated = {};    // This stream's latest TRUNCATE.
 
+    std::optional<CleanLook> clean_look = {};  // The stream has not reached it yet.
+    uint32_t known_before = 0;  // The seeder has had the new rows of all earlier transactions.
+
     bool fits() const { return found.proof != nullptr && !found.problem && !target && !suspended; }
     bool TakesKeys() const;  // While the stream skips its rows.
     bool HasJob(Clock::time_point now) const;
@@ -191,27 +202,32 @@ class Mappings {
   absl::Status ReadRecords();
   absl::Status NoteLostTargets();
   std::vector<Entry*> TakeFindings();
+  void ResumeDrafts();
   absl::Status PrepareTargets(std::vector<Entry*>& changed);
   absl::Status PrepareTable(const std::string& table, const std::vector<api::Table>& known,
                             Clock::time_point until);
   static void NoteUnready(Entry& entry, const absl::Status& why);
-  absl::Status Suspend(Entry& entry, const std::string& why, bool blind);
+  absl::Status Suspend(Entry& entry, const std::string& why, Blindness blindness);
   absl::Status NoteRestored(const std::string& table, const std::vector<api::Table>& known);
   absl::Status NoteRetired(Entry& entry, const api::Table& restored);
   absl::Status NoteRenamed(const std::string& name, MappingRecord& record);
   static void RefuseTarget(Entry& entry, const absl::Status& why);
   absl::Status Judge(Entry& entry);
   std::string WhyCopy(const Entry& entry, const Fingerprint& now);
-  bool IsBlind(const Entry& entry);
+  Blindness BlindnessOf(const Entry& entry);
+  void OpenGap(Entry& entry, Blindness blindness, MappingRecord& record);
+  absl::Status CloseGap(MappingRecord& record) const;
+  void AdvanceKnownRows(Entry& entry);
+  void NoteCleanLook(Entry& entry);  // Also requires look_mutex_.
   absl::Status Stop(Entry& entry, const Hazard& problem);
   // Begins a copy that has all commits up to `at`. `why` is empty for the first one.
   // It is blind if the record has `doubts_drafts`.
   absl::Status Copy(Entry& entry, MappingRecord record, const std::string& why, Lsn at = 0);
   absl::Status Distrust(Entry& entry, const std::string& table, Lsn at);
   absl::Status DoubtDrafts(Entry& entry, Lsn at);
-  absl::Status AddKeyTakers(const Relation& relation, Lsn at, std::vector<KeyTaker>& takers);
+  absl::Status AddKeyTakers(const Relation& relation, Lsn at, Bindings& bindings);
   static bool SkipsRows(const Entry& entry, Lsn at);
-  BindingPtr BindKeys(const Entry& entry, const Relation& relation) const;
+  BindingPtr BindKeys(const Entry& entry, Relation relation) const;
   static bool LeftToCopy(const Entry& entry, Lsn at);
   BindingPtr BindStream(const Entry& entry, size_t place, const Relation& relation) const;
   BindingPtr WithRetired(const Entry& entry, BoundMapping rules, const Relation& relation) const;

@@ -221,6 +221,7 @@ absl::Status Mappings::Finish(const Job& job) {
   done.prefixes = PrefixesOf(entry.mapping);
   done.seeded = SeededNames(entry.mapping);
   done.doubts_drafts = false;
+  done.gap = {};
   done.led = entry.proof().rules->owned();  // All rows were written by today's rules.
   done.retired = RetiredAfter(entry.record, done.led);
   if (absl::Status status = records_.Finish(job.name(), done); !status.ok()) return status;

@@ -35,38 +35,23 @@ bool Mappings::SkipsRows(const Entry& entry, Lsn at) {
   return entry.skipped || LeftToCopy(entry, at);
 }
 
-bool Mappings::Entry::TakesKeys() const {
-  return mapping.EndsDrafts() && !record.doubts_drafts && !record.seeded.empty() &&
-         record.state != MappingRecord::State::kStopped && (fits() || suspended);
-}
-
-absl::Status Mappings::DoubtDrafts(Entry& entry, Lsn at) {
-  if (!entry.TakesKeys()) return absl::OkStatus();
-  MappingRecord record = entry.record;
-  record.doubts_drafts = true;
-  const std::string why =
-      record.repair.empty() ? "the keys of some new rows are unknown" : record.repair;
-  absl::Status status = Copy(entry, std::move(record), why, at);
-  entry.skipped = entry.suspended;
-  Tell();
-  return status;
-}
-
 absl::Status Mappings::MissNewRow(const std::string& name, Lsn at) {
   std::lock_guard lock(mutex_);
   Entry& entry = Find(name);
   return entry.judged ? DoubtDrafts(entry, at) : NotJudged(name);
 }
 
-absl::Status Mappings::AddKeyTakers(const Relation& relation, Lsn at,
-                                    std::vector<KeyTaker>& takers) {
+absl::Status Mappings::AddKeyTakers(const Relation& relation, Lsn at, Bindings& bindings) {
   for (Entry& entry : entries_) {
     if (!entry.TakesKeys() || !SkipsRows(entry, at) || !entry.proof().PlaceOf(relation.id))
       continue;
     if (BindingPtr keys = BindKeys(entry, entry.proof().Amended(0, relation))) {
-      takers.push_back({std::move(keys), ReplaceableDrafts(entry.mapping, entry.record)});
+      bindings.key_takers.push_back(
+          {std::move(keys), ReplaceableDrafts(entry.mapping, entry.record)});
     } else if (absl::Status status = DoubtDrafts(entry, at); !status.ok()) {
       return status;
+    } else if (at < entry.record.gap.end) {  // A later row needs a new doubt.
+      bindings.until = std::min(bindings.until, entry.record.gap.end);
     }
   }
   return absl::OkStatus();
@@ -128,7 +113,7 @@ absl::StatusOr<Mappings::Bindings> Mappings::OnRelation(const Relation& relation
     }
     bindings.until = std::min(bindings.until, entry.record.shape_at);
   }
-  status = AddKeyTakers(relation, at, bindings.key_takers);
+  status = AddKeyTakers(relation, at, bindings);
   if (!status.ok()) return status;
   bindings.revision = revision_;
   return bindings;
@@ -209,7 +194,12 @@ uint64_t Mappings::RowsOf(const std::string& name) {
 }
 
 // Null: rows of this description do not tell their keys.
-BindingPtr Mappings::BindKeys(const Entry& entry, const Relation& relation) const {
+BindingPtr Mappings::BindKeys(const Entry& entry, Relation relation) const {
+  // A published table without a replica identity takes only INSERTs, which have all columns.
+  if (std::ranges::none_of(relation.columns, &Column::key)) {
+    relation.identity = 'f';
+    for (Column& column : relation.columns) column.key = true;
+  }
   absl::StatusOr<BoundMapping> rules = hybrid::Bind(OnlyKeyOf(entry.mapping), relation, *types_);
   return rules.ok() ? std::make_shared<Binding>(Binding{*std::move(rules), relation}) : nullptr;
 }

@@ -8,17 +8,37 @@
 #include "client/hybrid/daemon/mappings.h"
 #include "client/hybrid/mapping/owners.h"
 #include "client/hybrid/postgres/texts.h"
+#include "client/hybrid/projector/targets.h"
 
 namespace fastpath::hybrid {
 namespace {
 
 constexpr std::chrono::seconds kRetryTargetEvery{10};
 constexpr std::chrono::milliseconds kRetryUnreadyEvery{500};
+constexpr std::chrono::seconds kResumeDraftsLimit{3};
 // A look waits so long for its tables. A new pair delays no running mapping, and has to know
 // whether any can run.
 constexpr std::chrono::milliseconds kLookAwaitsTables{100};
 
 }  // namespace
+
+// After a `drop`, a new slot may wait long for open transactions, and saves must be owed meanwhile.
+// PrepareTargets repeats and reports a change that fails here.
+void Mappings::ResumeDrafts() {
+  if (!HasDrafts(config_.mappings)) return;
+  const auto tables = client_.ListTables().Wait();
+  if (!tables.ok()) return;
+  const MayChange current = [this](const api::Table&) { return CheckModes(); };
+  for (const api::Table& table : *tables) {
+    const auto entry = std::ranges::find_if(entries_, [&](const Entry& each) {
+      return each.mapping.into == table.name() && each.record.space == table.space();
+    });
+    if (entry == entries_.end()) continue;
+    const absl::Status status =
+        ResumeWriteBehind(client_, table, entry->mapping, current, kResumeDraftsLimit);
+    if (!status.ok() && !absl::IsFailedPrecondition(status)) return;
+  }
+}
 
 // Adds the other mappings of their tables in Fastpath to `changed`, since they share a problem.
 absl::Status Mappings::PrepareTargets(std::vector<Entry*>& changed) {
@@ -111,10 +131,10 @@ bool Mappings::EnforcesModes() {
 }
 
 // The stream may skip changes while the saved record needs a copy that has no snapshot yet.
-absl::Status Mappings::Suspend(Entry& entry, const std::string& why, bool blind) {
+absl::Status Mappings::Suspend(Entry& entry, const std::string& why, Blindness blindness) {
   if (!entry.skipped && !why.empty() && entry.record.state != MappingRecord::State::kStopped) {
     MappingRecord record = entry.record;
-    record.doubts_drafts |= blind;
+    OpenGap(entry, blindness, record);
     if (absl::Status status = Copy(entry, std::move(record), why); !status.ok()) return status;
   }
   entry.suspended = entry.skipped = true;

@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/mapping/pair_config.h"
+#include "client/hybrid/projector/seeds.h"
 #include "client/hybrid/state/records.h"
 
 namespace fastpath::hybrid {
@@ -26,12 +27,13 @@ inline std::vector<std::string> SeededNames(const Mapping& mapping) {
 }
 
 // The attributes that are seeded anew if a key may have another row.
-inline std::shared_ptr<const std::vector<std::string>> ReplaceableDrafts(
-    const Mapping& mapping, const MappingRecord& record) {
-  const auto doubted = std::make_shared<std::vector<std::string>>();
+inline std::shared_ptr<const DoubtedDrafts> ReplaceableDrafts(const Mapping& mapping,
+                                                              const MappingRecord& record) {
+  const auto doubted = std::make_shared<DoubtedDrafts>();
+  doubted->gap = record.gap;
   for (const AttributeRule& draft : mapping.write_behind) {
     if (std::ranges::count(record.seeded, SeededName(mapping, draft)) > 0)
-      doubted->push_back(draft.attribute);
+      doubted->attributes.push_back(draft.attribute);
   }
   return doubted;
 }

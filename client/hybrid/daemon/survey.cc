@@ -23,6 +23,16 @@ absl::Status LimitLockWaits(Postgres& postgres, int limit_ms) {
       .status();
 }
 
+absl::StatusOr<Survey::Present> ReadPresent(Postgres& postgres) {
+  const absl::StatusOr<Rows> now = postgres.Query(
+      "SELECT pg_catalog.pg_current_snapshot(), pg_catalog.pg_current_wal_insert_lsn()",
+      "look at the catalogue");
+  if (!now.ok()) return now.status();
+  const absl::StatusOr<Lsn> position = ParseLsn(now->text(0, 1));
+  if (!position.ok()) return position.status();
+  return Survey::Present{std::string(now->text(0, 0)), *position};
+}
+
 }  // namespace
 
 Survey::Survey(PostgresOptions postgres, std::string publication, std::vector<Mapping> mappings,
@@ -57,25 +67,21 @@ absl::Status Survey::Look(bool mend) {
 }
 
 absl::Status Survey::ReadAndMend(bool mend) {
-  const absl::StatusOr<Rows> now = postgres_->Query(
-      "SELECT pg_catalog.pg_current_snapshot(), pg_catalog.pg_current_wal_insert_lsn()",
-      "look at the catalogue");
+  const absl::StatusOr<Present> now = ReadPresent(*postgres_);
   if (!now.ok()) return now.status();
-  const absl::StatusOr<Lsn> position = ParseLsn(now->text(0, 1));
-  if (!position.ok()) return position.status();
-  position_ = *position;
+  position_ = now->position;
   const bool retry = Clock::now() >= retry_at_;
   if (retry) retry_at_ = Clock::now() + kRetryRefusedEvery;
   const bool unproved = std::ranges::count(findings_, nullptr, &Finding::proof) > 0;
   const bool again = retry || unproved || mended_.locked;
-  if (!again && now->text(0, 0) == snapshot_) return absl::OkStatus();  // Nothing was committed.
+  if (!again && now->snapshot == snapshot_) return absl::OkStatus();  // Nothing was committed.
   const absl::StatusOr<bool> changed = Read(retry);
   if (!changed.ok()) return changed.status();
   if (mend && (*changed || again)) {
     if (absl::Status status = Mend(retry); !status.ok()) return status;
   }
   NoteProblems(mend);
-  snapshot_ = now->text(0, 0);
+  snapshot_ = now->snapshot;
   return absl::OkStatus();
 }
 
@@ -191,6 +197,16 @@ bool Survey::Saw(uint32_t transaction) const {
 uint32_t Survey::highest() const {
   const std::string next = snapshot_.substr(snapshot_.find(':') + 1);
   return static_cast<uint32_t>(NumberOf<uint64_t>(next)) + kTransactionsOfALook;
+}
+
+uint32_t Survey::oldest_open() const {
+  return static_cast<uint32_t>(NumberOf<uint64_t>(snapshot_));
+}
+
+absl::StatusOr<Survey::Present> Survey::AskPresent() const {
+  absl::StatusOr<Postgres> postgres = Postgres::Connect(options_);
+  if (!postgres.ok()) return postgres.status();
+  return ReadPresent(*postgres);
 }
 
 bool Survey::IsEmpty(const Family::Member& partition) {

@@ -25,6 +25,10 @@ class Survey {
     ProofPtr proof;  // Null: nothing is known, because a table is locked or keeps changing.
     std::optional<Hazard> problem;  // The mapping has to stop.
   };
+  struct Present {
+    std::string snapshot;
+    Lsn position = 0;  // The end of the log.
+  };
   // Whether the mapping with this index goes on in spite of a doubt.
   using Tolerates = std::function<bool(size_t mapping, const Hazard& hazard)>;
 
@@ -40,11 +44,14 @@ class Survey {
   Lsn position() const { return position_; }  // The end of the log when it began.
   bool Saw(uint32_t transaction) const;
   uint32_t highest() const;  // No row of the catalogue is of a transaction with a higher number.
+  uint32_t oldest_open() const;  // All earlier transactions had ended.
   bool published() const { return !catalogue_.publication.id.empty(); }
   bool locked() const { return mended_.locked; }  // A lock kept a table out of the publication.
 
   // False also if the partition is locked.
   bool IsEmpty(const Family::Member& partition);
+  // Any thread may call it, since it makes a connection of its own.
+  absl::StatusOr<Present> AskPresent() const;
 
  private:
   using Clock = std::chrono::steady_clock;

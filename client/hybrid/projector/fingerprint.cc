@@ -3,6 +3,8 @@
 //
 //   rules         the mapping; of a query also its result's columns
 //   key           the target and the key, with `delete_ends_drafts`; absent in older records
+//   owner         of the publication; present with `key`
+//   drafts        # the versions of the drafts' columns; present with `key`
 //   order         # the columns by which a copy reads the rows
 //   tables        # the tables' OIDs; of a query also the versions of their names, and of functions
 //   timeline      only of a query
@@ -78,6 +80,22 @@ std::string VersionsOf(const Names& names, const Facts& versions) {
   return Hashed(text);
 }
 
+std::string ColumnFact(const Family::Attribute& attribute) {
+  return Hashed(absl::StrCat(ShapeOf(attribute.column), "\n", attribute.definition, "\n",
+                             attribute.generated != 0 ? attribute.default_id : 0));
+}
+
+void AddDraftFacts(const Proof& proof, Facts& facts) {
+  const Mapping& mapping = proof.rules->mapping();
+  facts["key"] = Shape(OnlyKeyOf(mapping), Relation());
+  facts["owner"] = absl::StrCat(proof.catalogue.publication.owner);
+  std::string versions;
+  for (const Family::Attribute& attribute : proof.catalogue.families.front().columns) {
+    if (mapping.WritesColumnBehind(attribute.column.name)) versions += attribute.version + ",";
+  }
+  facts["drafts"] = Hashed(versions);
+}
+
 void AddTableFacts(const Proof& proof, size_t place, Facts& facts) {
   const Family& family = proof.catalogue.families[place];
   const TableUse& use = proof.uses[place];
@@ -90,9 +108,7 @@ void AddTableFacts(const Proof& proof, size_t place, Facts& facts) {
   for (const Family::Attribute& attribute : family.columns) {
     if (!Has(use.read, attribute.column.name)) continue;
     const std::string column = absl::StrCat(table, " ", attribute.number);
-    facts["column" + column] =
-        Hashed(absl::StrCat(ShapeOf(attribute.column), "\n", attribute.definition, "\n",
-                            attribute.generated != 0 ? attribute.default_id : 0));
+    facts["column" + column] = ColumnFact(attribute);
     if (attribute.filled)
       facts["filled" + column] = absl::StrCat(attribute.default_id, " ", family.toast);
     facts["version" + column] = attribute.version;
@@ -125,11 +141,30 @@ class TableComparison {
     return "";
   }
 
-  bool MayHideNewRows() const {
-    if (Differs(Name("published")) || (Rewritten() && !family_.entry.listed)) return true;
-    return LostUniqueness() ||
-           std::ranges::any_of(family_.columns, [&](const Family::Attribute& each) {
-             return Has(use_.identifying, each.column.name) && !KeptValues(each.number);
+  // The catalogue does not show USING. A wider integer explains the rewrite, so it is trusted.
+  bool WidenedKey() const {
+    return std::ranges::any_of(family_.columns, [&](const Family::Attribute& each) {
+      return Has(use_.identifying, each.column.name) && Widened(each);
+    });
+  }
+
+  bool KeptKeys() const {
+    return std::ranges::all_of(family_.columns, [&](const Family::Attribute& each) {
+      if (!Has(use_.identifying, each.column.name) || KeptValues(each.number) || Widened(each))
+        return true;
+      const bool text = each.column.type == oid::kText || each.column.type == oid::kVarchar;
+      return !Rewritten() && (!Differs(Name("column", each.number)) ||
+                              (text && (Had(each, oid::kText) || Had(each, oid::kVarchar))));
+    });
+  }
+
+  bool MayHaveLeftStream() const {
+    if (Differs(Name("published")) && !OnlyOwnerChanged()) return true;
+    if (Rewritten() && !family_.entry.listed && !WidenedKey()) return true;
+    // The rows of all columns change if the table was a partition for a while.
+    return Differs("drafts") &&
+           std::ranges::all_of(family_.columns, [&](const Family::Attribute& each) {
+             return !Has(use_.read, each.column.name) || Differs(Name("version", each.number));
            });
   }
 
@@ -145,6 +180,29 @@ class TableComparison {
   const Family::Attribute* Find(int number) const {
     const auto found = std::ranges::find(family_.columns, number, &Family::Attribute::number);
     return found == family_.columns.end() ? nullptr : &*found;
+  }
+
+  bool Had(Family::Attribute attribute, uint32_t type) const {
+    attribute.column.type = type;
+    attribute.column.modifier = -1;
+    return FactOf(before_, Name("column", attribute.number)) == ColumnFact(attribute);
+  }
+
+  bool Widened(const Family::Attribute& attribute) const {
+    bool was_narrower = false;
+    for (const uint32_t type : {oid::kInt2, oid::kInt4, oid::kInt8, oid::kNumeric}) {
+      if (type == attribute.column.type) return was_narrower;
+      was_narrower |= Had(attribute, type);
+    }
+    return false;
+  }
+
+  // The fact is "OID:VERSION ENTRY". A new owner explains the new version.
+  bool OnlyOwnerChanged() const {
+    const std::string then = FactOf(before_, Name("published"));
+    return before_.contains("owner") && Differs("owner") &&
+           then.ends_with(" " + family_.entry.id) &&
+           NumberOf<uint32_t>(then) == NumberOf<uint32_t>(FactOf(now_, Name("published")));
   }
 
   // Two rows may have had one key, unless one index has been there all the time.
@@ -205,6 +263,23 @@ std::string WhyNewPartitions(const Fingerprint& before, const Proof& proof, IsEm
   return "";
 }
 
+// `rewritten`: a migration explains the new files of the partitions.
+bool MayHaveGainedRows(Fingerprint before, const Proof& proof, bool rewritten, IsEmpty is_empty) {
+  const Family& family = proof.catalogue.families.front();
+  for (std::string& file : before.partitions) {
+    const Family::Member* const member = family.Find(NumberOf<uint32_t>(file));
+    if (rewritten && member != nullptr) file = FileOf(*member);
+  }
+  // Any other rewritten partition may have been unlogged for a while.
+  if (!WhyNewPartitions(before, proof, is_empty).empty()) return true;
+  if (FactOf(before.facts, "links") == VersionsOf(before.partitions, PartitionsOf(proof)))
+    return false;
+  // Some partition has left. One that was not made in its place may have left and come back.
+  return std::ranges::any_of(family.members, [&](const Family::Member& member) {
+    return member.kind == 'r' && !member.born && !is_empty(member);
+  });
+}
+
 // For a record without facts: whether a label has the number of an earlier one, but another name.
 bool Renamed(const Names& before, const Names& now) {
   std::map<uint32_t, std::string> then;
@@ -223,7 +298,7 @@ Fingerprint FingerprintOf(const Proof& proof, uint32_t timeline) {
   Fingerprint made{.shape = Shape(mapping, rows.relation)};
   Facts& facts = made.facts;
   facts["rules"] = mapping.query ? made.shape : Shape(mapping, Relation());
-  if (mapping.EndsDrafts()) facts["key"] = Shape(OnlyKeyOf(mapping), Relation());
+  if (mapping.EndsDrafts()) AddDraftFacts(proof, facts);
   std::string order;
   for (const size_t place : rows.key) order += rows.relation.columns[place].name + "\n";
   facts["order"] = Hashed(order);
@@ -279,22 +354,17 @@ std::string WhyDistrusted(const Fingerprint& before, const Proof& proof, uint32_
   return WhyNewPartitions(before, proof, is_empty);
 }
 
-bool MayHideNewRows(const Fingerprint& before, const Proof& proof, IsEmpty is_empty) {
+Blindness BlindnessSince(const Fingerprint& before, const Proof& proof, IsEmpty is_empty) {
   const Facts now = FingerprintOf(proof, /*timeline=*/0).facts;
   const auto differs = [&](const char* name) {
     return FactOf(before.facts, name) != FactOf(now, name);
   };
-  if (differs("tables") || (differs("rules") && differs("key"))) return true;
-  const Family& family = proof.catalogue.families.front();
-  if (TableComparison(before.facts, now, family, proof.uses.front()).MayHideNewRows()) return true;
-  // A rewritten partition may have been unlogged for a while.
-  if (!WhyNewPartitions(before, proof, is_empty).empty()) return true;
-  if (FactOf(before.facts, "links") == VersionsOf(before.partitions, PartitionsOf(proof)))
-    return false;
-  // Some partition has left. One that was not made in its place may have left and come back.
-  return std::ranges::any_of(family.members, [&](const Family::Member& member) {
-    return member.kind == 'r' && !member.born && !is_empty(member);
-  });
+  if (differs("tables") || (differs("rules") && differs("key"))) return Blindness::kAllRows;
+  const TableComparison table(before.facts, now, proof.catalogue.families.front(),
+                              proof.uses.front());
+  if (!table.KeptKeys() || MayHaveGainedRows(before, proof, table.WidenedKey(), is_empty))
+    return Blindness::kAllRows;
+  return table.MayHaveLeftStream() ? Blindness::kLaterRows : Blindness::kNone;
 }
 
 bool SameOrder(const Fingerprint& before, const Fingerprint& now) {

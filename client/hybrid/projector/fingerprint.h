@@ -24,9 +24,14 @@ using IsEmpty = absl::FunctionRef<bool(const Family::Member&)>;
 std::string WhyDistrusted(const Fingerprint& before, const Proof& proof, uint32_t timeline,
                           IsEmpty is_empty);
 
-// Whether a key may have got another row since `before`, without an INSERT or a changed key in the
-// stream. Requires a mapping with `delete_ends_drafts`.
-bool MayHideNewRows(const Fingerprint& before, const Proof& proof, IsEmpty is_empty);
+// The rows that may have got their key without an INSERT or a changed key in the stream.
+enum class Blindness : uint8_t {
+  kNone,
+  kLaterRows,  // Only rows that were written since: the stream had a gap.
+  kAllRows,
+};
+// Requires a mapping with `delete_ends_drafts`.
+Blindness BlindnessSince(const Fingerprint& before, const Proof& proof, IsEmpty is_empty);
 
 // Whether a copy that began under `before` can go on after its last key.
 bool SameOrder(const Fingerprint& before, const Fingerprint& now);

@@ -12,16 +12,22 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
+#include "client/hybrid/state/gap.h"
 #include "client/item.h"
 
 namespace fastpath::hybrid {
+
+struct DoubtedDrafts {
+  std::vector<std::string> attributes;
+  StreamGap gap;
+};
 
 // The facts that the stream tells of a change. The defaults are for the row of a copy.
 struct SeedCause {
   uint32_t transaction = 0;  // Queries must see it first. 0: they do.
   bool inserted = false;     // The row is new, so its item may have the drafts of an earlier one.
-  // A repair only assumes that, for these attributes. Replaced drafts are kept as ended ones.
-  std::shared_ptr<const std::vector<std::string>> doubted = nullptr;
+  // A repair only assumes that, for these drafts. Replaced drafts are kept as ended ones.
+  std::shared_ptr<const DoubtedDrafts> doubted = nullptr;
   bool announced = false;  // The stream has shown the new row, so `doubted` is no guess.
 };
 

@@ -228,6 +228,20 @@ absl::Status PrepareTarget(client::Client& client, const std::vector<BindingPtr>
   return Protect(client, table, {protect.begin(), protect.end()}, may, limit);
 }
 
+absl::Status ResumeWriteBehind(client::Client& client, const api::Table& table,
+                               const Mapping& mapping, const MayChange& current,
+                               std::chrono::milliseconds limit) {
+  const auto is_off = [](const api::Table& now) {
+    return now.has_write_behind() && now.write_behind().attributes().empty() &&
+           !IsLedByFastpath(now);
+  };
+  if (mapping.drafts_of_table.empty() || !is_off(table)) return absl::OkStatus();
+  const MayChange may = [&](const api::Table& now) {
+    return is_off(now) ? current(now) : absl::FailedPreconditionError("the table has changed");
+  };
+  return SetDrafts(client, table, mapping, may, limit);
+}
+
 absl::Status CheckNotRestoring(const api::Table& table) {
   if (table.restoring().empty()) return absl::OkStatus();
   return absl::FailedPreconditionError(

@@ -28,6 +28,11 @@ absl::Status PrepareTarget(client::Client& client, const std::vector<BindingPtr>
 // PrepareTarget has nothing to do. `known`: the existing tables.
 bool IsTargetReady(const std::vector<BindingPtr>& mappings, const std::vector<api::Table>& known);
 
+// Switches write-behind on again if it was switched off. Changes no other table.
+absl::Status ResumeWriteBehind(client::Client& client, const api::Table& table,
+                               const Mapping& mapping, const MayChange& current,
+                               std::chrono::milliseconds limit);
+
 absl::Status CheckNotRestoring(const api::Table& table);  // FailedPrecondition.
 absl::StatusOr<bool> HasItems(client::Client& client, const std::string& table);
 

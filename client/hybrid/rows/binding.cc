@@ -13,8 +13,6 @@
 namespace fastpath::hybrid {
 namespace {
 
-constexpr uint32_t kVarchar = 1043;  // Its modifier limits the length, and changes no value.
-
 // Adds the length, too, so that different lists of texts give different results.
 void Add(std::string& out, const std::string& text) {
   absl::StrAppend(&out, text.size(), ":", text, ",");
@@ -63,9 +61,10 @@ Mapping OnlyKeyOf(const Mapping& mapping) {
           .attributes = std::vector<AttributeRule>()};
 }
 
+// The modifier of varchar limits the length, and changes no value.
 std::string ShapeOf(const Column& column) {
   return absl::StrCat(column.name, "\n", column.type, " ",
-                      column.type == kVarchar ? -1 : column.modifier);
+                      column.type == oid::kVarchar ? -1 : column.modifier);
 }
 
 std::string Shape(const Mapping& mapping, const Relation& relation) {

@@ -68,6 +68,10 @@ MappingRecord MappingOf(const Item& item) {
   record.reason = TextAt(item, "reason");
   record.seeded = TextsAt(item, "seeded");
   record.doubts_drafts = TruthAt(item, "doubts_drafts");
+  if (record.doubts_drafts) {  // Earlier releases leave these attributes behind.
+    record.gap = {static_cast<uint32_t>(NumberAt(item, "gap_first")), NumberAt(item, "gap_end"),
+                  TextAt(item, "gap_snapshot")};
+  }
   record.secrets = TextsAt(item, "secrets");
   record.whole = TruthAt(item, "whole");
   record.verified_s = NumberAt(item, "verified");
@@ -311,6 +315,9 @@ absl::Status Records::Begin(const std::string& name, MappingRecord& record) {
                                 {"expected", record.expected},
                                 {"seeded", TextList(record.seeded)},
                                 {"doubts_drafts", record.doubts_drafts},
+                                {"gap_first", record.gap.first},
+                                {"gap_end", record.gap.end},
+                                {"gap_snapshot", record.gap.snapshot},
                                 {"secrets", TextList(record.secrets)},
                                 {"whole", record.whole}});
   if (record.sweep) item.Set("sweep", Value::Binary(record.sweep->Encode()));
@@ -360,6 +367,9 @@ absl::Status Records::Finish(const std::string& name, const MappingRecord& recor
                                   .Set("whole", true)
                                   .Set("seeded", TextList(record.seeded))
                                   .Remove("doubts_drafts")
+                                  .Remove("gap_first")
+                                  .Remove("gap_end")
+                                  .Remove("gap_snapshot")
                                   .Remove("repair")
                                   .Remove("sweep")
                                   .Remove("last"),
@@ -379,6 +389,9 @@ absl::Status Records::Stop(const std::string& name, MappingRecord& record) {
       .Set("generation", record.generation)
       .Set("seeded", TextList(record.seeded))
       .Set("doubts_drafts", record.doubts_drafts)
+      .Set("gap_first", record.gap.first)
+      .Remove("gap_end")
+      .Remove("gap_snapshot")
       .Set("cause", record.cause)
       .Set("reason", record.reason);
   return Outcome(client_->Update(KeyOf(MappingName(name)), update).Wait(),

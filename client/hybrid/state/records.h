@@ -10,7 +10,8 @@
 //                           space: N, labels: L of S, led: L of S, reason: S, whole: BOOL,
 //                           verified: N, differences: N, drifted: BOOL, facts: L of S,
 //                           tolerated: L of S, cause: S, repair: S, prefixes: L of S,
-//                           retired: L of S, seeded: L of S, doubts_drafts: BOOL, secrets: L of S}
+//                           retired: L of S, seeded: L of S, doubts_drafts: BOOL, secrets: L of S,
+//                           gap_first: N, gap_end: N, gap_snapshot: S}
 //   PAIR/aside/NAME/ROW    {mapping: S, row: S, position: B, reason: S, partition: N}
 //   PAIR/status            bulletin.h
 //   PAIR/verify/NAME       verify/round.h
@@ -39,6 +40,7 @@
 #include "absl/status/statusor.h"
 #include "client/client.h"
 #include "client/hybrid/postgres/position.h"
+#include "client/hybrid/state/gap.h"
 #include "partition/model/project.h"
 
 namespace fastpath::hybrid {
@@ -118,6 +120,7 @@ struct MappingRecord {
   // there.
   std::vector<std::string> seeded;
   bool doubts_drafts = false;  // The copy seeds those anew, since a key may have another row now.
+  StreamGap gap;               // Only with `doubts_drafts`.
   std::vector<std::string> secrets;  // Copied columns that came later, and are named like secrets.
   // Fastpath has every row up to the stream's position.
   bool whole = false;

@@ -23,6 +23,8 @@ class RowStatements {
   // For each row that exists: its place in the list, then all columns of the relation. Only the
   // written ones have their values.
   std::string Select(const List& rows) const;
+  // The places of the rows that were last written before this transaction.
+  std::string OlderThan(const List& rows, uint32_t transaction) const;
   std::string Update(const List& rows) const;  // Requires has_values().
   std::string Insert(const List& rows) const;
   std::string Delete(const List& rows) const;

@@ -1,5 +1,6 @@
 #include "client/hybrid/write_behind/seed_items.h"
 
+#include <map>
 #include <string>
 #include <utility>
 
@@ -39,7 +40,8 @@ class Seeding {
   absl::StatusOr<std::vector<SeedOutcome>> Run() && {
     for (const auto step :
          {&Seeding::ReadItems, &Seeding::ReadOwed, &Seeding::KeepSeen, &Seeding::Settle,
-          &Seeding::Lock, &Seeding::ReadRows, &Seeding::KeepDoubted, &Seeding::Write}) {
+          &Seeding::Lock, &Seeding::ReadRows, &Seeding::SpareWritten, &Seeding::SpareOldRows,
+          &Seeding::KeepDoubted, &Seeding::Write}) {
       if (open_.empty()) break;
       if (absl::Status status = (this->*step)(); !status.ok()) return status;
       std::erase_if(open_, [](const Open& item) { return item.fields.empty() && !item.may_end; });
@@ -68,6 +70,12 @@ class Seeding {
                absl::c_linear_search(owed.removed, field->attribute);
       });
     }
+    void KeepDrafts() {
+      std::erase_if(fields, [&](const EntityTable::Field* field) {
+        return drafts.Find(field->attribute) != nullptr;
+      });
+    }
+    const StreamGap& gap() const { return request->cause.doubted->gap; }
     void TryAgain() {
       outcome->kind = SeedOutcome::Kind::kUnseen;
       fields.clear();
@@ -85,7 +93,8 @@ class Seeding {
     item.may_end = gone && table_.mapping().EndsDrafts();
     const SeedCause& cause = item.request->cause;
     for (const EntityTable::Field& field : table_.fields()) {
-      const bool doubted = cause.doubted && absl::c_linear_search(*cause.doubted, field.attribute);
+      const bool doubted =
+          cause.doubted && absl::c_linear_search(cause.doubted->attributes, field.attribute);
       const bool replaces =
           guard_ == SeedGuard::kItemVersion && (gone || cause.inserted || doubted);
       const bool present = item.drafts.Find(field.attribute) != nullptr;
@@ -212,16 +221,69 @@ class Seeding {
     return seed;
   }
 
+  client::OwedRow ReplacedOf(const Open& item) const {
+    client::OwedRow row{.key = item.request->key, .version = item.version};
+    for (const std::string& name : SeedOf(item).owned) {
+      if (const client::Value* const draft = item.drafts.Find(name)) row.values.Set(name, *draft);
+    }
+    return row;
+  }
+
+  // The items that would lose a draft only because the stream had a gap.
+  std::vector<Open*> Suspects() {
+    std::vector<Open*> suspects;
+    for (Open& item : open_) {
+      const SeedCause& cause = item.request->cause;
+      if (!cause.doubted || cause.announced || cause.inserted || item.request->gone) continue;
+      if (!ReplacedOf(item).values.empty()) suspects.push_back(&item);
+    }
+    return suspects;
+  }
+
+  // Drafts that were written behind after the gap are those of the present row.
+  absl::Status SpareWritten() {
+    std::vector<Open*> suspects = Suspects();
+    std::erase_if(suspects, [](const Open* item) { return item->gap().end == 0; });
+    if (suspects.empty()) return absl::OkStatus();
+    std::vector<client::OwedRow> items;
+    for (const Open* const item : suspects) items.push_back({.key = item->request->key});
+    OwedRows rows;
+    for (const client::OwedRow& item : items) rows.push_back(&item);
+    const absl::StatusOr<std::vector<uint64_t>> raisers = ReadRaisers(postgres_, rows);
+    if (!raisers.ok()) return absl::UnavailableError(raisers.status().message());
+    for (size_t i = 0; i < suspects.size(); ++i) {
+      const auto raiser = static_cast<uint32_t>((*raisers)[i]);
+      if (raiser != 0 && !Sees(suspects[i]->gap().snapshot, raiser)) suspects[i]->KeepDrafts();
+    }
+    return absl::OkStatus();
+  }
+
+  // A row that was last written before the gap is no new one.
+  absl::Status SpareOldRows() {
+    std::map<uint32_t, std::vector<Open*>> by_gap;
+    for (Open* const item : Suspects()) {
+      if (item->gap().first != 0) by_gap[item->gap().first].push_back(item);
+    }
+    for (const auto& [first, items] : by_gap) {
+      RowStatements::List keys;
+      for (const Open* const item : items) keys.push_back(&item->key);
+      const absl::StatusOr<Rows> old =
+          postgres_.Query(RowStatements(postgres_, table_, Led::kDrafts).OlderThan(keys, first),
+                          "read the ages of rows");
+      if (SqlState(old.status()) == "42501") continue;  // The role may read only some columns.
+      if (!old.ok()) return old.status();
+      for (int i = 0; i < old->size(); ++i) items[NumberOf<size_t>(old->text(i, 0))]->KeepDrafts();
+    }
+    return absl::OkStatus();
+  }
+
   // Such a draft may also be the row's own, if SQL has written its column.
   absl::Status KeepDoubted() {
     std::vector<client::OwedRow> replaced;
     uint64_t guessed = 0;
     for (const Open& item : open_) {
       if (!item.request->cause.doubted || item.request->gone) continue;
-      client::OwedRow row{.key = item.request->key, .version = item.version};
-      for (const std::string& name : SeedOf(item).owned) {
-        if (const client::Value* const draft = item.drafts.Find(name)) row.values.Set(name, *draft);
-      }
+      client::OwedRow row = ReplacedOf(item);
       if (row.values.empty()) continue;
       replaced.push_back(std::move(row));
       item.outcome->replaced = !item.request->cause.announced;

@@ -44,6 +44,20 @@ std::string VersionValues(const Postgres& postgres, const OwedRows& rows) {
   return sql + ") item (place, target, key, version)";
 }
 
+absl::StatusOr<std::vector<uint64_t>> SelectOfVersions(Postgres& postgres, const OwedRows& rows,
+                                                       const char* number) {
+  const absl::StatusOr<Rows> found = postgres.Query(
+      absl::StrCat("SELECT item.place, ", number, " FROM ", VersionValues(postgres, rows),
+                   " JOIN fastpath_pair.versions had ON ", kSameItem),
+      "read the versions of drafts");
+  if (!found.ok()) return found.status();
+  std::vector<uint64_t> numbers(rows.size());
+  for (int i = 0; i < found->size(); ++i) {
+    numbers[NumberOf<size_t>(found->text(i, 0))] = NumberOf<uint64_t>(found->text(i, 1));
+  }
+  return numbers;
+}
+
 }  // namespace
 
 const OwnTable kVersionsTable{
@@ -86,16 +100,13 @@ absl::Status OwnTable::Check(Postgres& postgres) const {
 }
 
 absl::StatusOr<std::vector<uint64_t>> ReadVersions(Postgres& postgres, const OwedRows& rows) {
-  const absl::StatusOr<Rows> found = postgres.Query(
-      absl::StrCat("SELECT item.place, had.version FROM ", VersionValues(postgres, rows),
-                   " JOIN fastpath_pair.versions had ON ", kSameItem),
-      "read the versions of drafts");
-  if (!found.ok()) return found.status();
-  std::vector<uint64_t> versions(rows.size());
-  for (int i = 0; i < found->size(); ++i) {
-    versions[NumberOf<size_t>(found->text(i, 0))] = NumberOf<uint64_t>(found->text(i, 1));
-  }
-  return versions;
+  return SelectOfVersions(postgres, rows, "had.version");
+}
+
+absl::StatusOr<std::vector<uint64_t>> ReadRaisers(Postgres& postgres, const OwedRows& rows) {
+  return SelectOfVersions(
+      postgres, rows,
+      "CASE WHEN had.version > 0 AND pg_catalog.age(had.xmin) >= 0 THEN had.xmin END");
 }
 
 absl::StatusOr<std::vector<std::optional<uint64_t>>> LockVersions(Postgres& postgres,

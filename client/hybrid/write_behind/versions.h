@@ -56,6 +56,8 @@ absl::StatusOr<std::vector<std::optional<uint64_t>>> LockVersions(Postgres& post
                                                                   IfLocked if_locked);
 // The committed versions, without a lock.
 absl::StatusOr<std::vector<uint64_t>> ReadVersions(Postgres& postgres, const OwedRows& rows);
+// The transactions that raised them last. 0: none did, or it is too old to be compared.
+absl::StatusOr<std::vector<uint64_t>> ReadRaisers(Postgres& postgres, const OwedRows& rows);
 absl::Status RaiseVersions(Postgres& postgres, const OwedRows& rows);
 // Sets locked versions to just below those of the rows (lost_versions.h).
 absl::Status LowerVersions(Postgres& postgres, const OwedRows& rows);
