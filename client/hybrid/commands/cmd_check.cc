@@ -10,6 +10,7 @@
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/setup/admission.h"
 #include "client/hybrid/setup/check.h"
+#include "client/hybrid/setup/shared_tables.h"
 #include "client/hybrid/write_behind/check_drafts.h"
 
 namespace fastpath::hybrid {
@@ -43,21 +44,37 @@ Exit CompleteCheck(CheckCommand& command) {
   return kOk;
 }
 
+absl::Status CompareWithPairs(client::Client& client, const PairConfig& config,
+                              const std::string& file, Readiness& found) {
+  Records records(client, config.postgres.slot);
+  Admission admission(records, config, file);
+  absl::StatusOr<std::string> why = admission.WhyOtherDatabase(/*may_be_next=*/true);
+  if (!why.ok()) return why.status();
+  if (!why->empty()) {
+    found.lacks.push_back({.what = *why, .remedy = "every pair needs a slot of its own"});
+    return absl::OkStatus();
+  }
+  why = admission.WhyKeptOut();
+  if (!why.ok()) return why.status();
+  if (!why->empty())
+    found.lacks.push_back({.what = *why, .remedy = "give all daemons the same file"});
+  const absl::StatusOr<SharedTables> shared = SharedTables::Read(records);
+  if (!shared.ok()) return shared.status();
+  for (const Mapping& mapping : config.mappings) {
+    if (const absl::Status clash = shared->CheckNewcomer(mapping); !clash.ok())
+      found.lacks.push_back({.what = Words(clash), .remedy = "every pair needs items of its own"});
+  }
+  return absl::OkStatus();
+}
+
 // Fastpath need not run yet.
 void CheckPairIsOurs(PairConfig config, const std::string& file, Readiness& found) {
   config.fastpath.deadline = kCheckAwaitsFastpath;
   absl::StatusOr<client::Client> client = client::Client::Connect(config.fastpath);
-  const auto ask = [&] {
-    Records records(*client, config.postgres.slot);
-    return Admission(records, config, file).WhyOtherDatabase(/*may_be_next=*/true);
-  };
-  const absl::StatusOr<std::string> why = client.ok() ? ask() : client.status();
-  if (!why.ok()) {
-    found.notes.push_back("it is unknown whether another pair has this `slot`: " +
-                          Words(why.status()));
-  } else if (!why->empty()) {
-    found.lacks.push_back({.what = *why, .remedy = "every pair needs a slot of its own"});
-  }
+  const absl::Status asked =
+      client.ok() ? CompareWithPairs(*client, config, file, found) : client.status();
+  if (!asked.ok())
+    found.notes.push_back("it is unknown whether another pair has this `slot`: " + Words(asked));
 }
 
 Exit RunCheck(CheckCommand& command) {

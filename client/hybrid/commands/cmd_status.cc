@@ -21,7 +21,7 @@ Exit RunStatus(const StatusCommand& command) {
   if (!config) return exit;
   absl::StatusOr<client::Client> client = client::Client::Connect(config->fastpath);
   if (!client.ok()) return Refused(client.status());
-  const absl::StatusOr<PairStatus> status = ReadPairStatus(*client, *config);
+  const absl::StatusOr<PairStatus> status = ReadPairStatus(*client, *config, command.config);
   if (!status.ok()) return Refused(status.status());
   const std::string text = command.json ? JsonOf(*status) : TextOf(*status);
   PrintText(stdout, text);

@@ -134,6 +134,7 @@ absl::Status Mappings::Publish(bool new_pair) {
   {
     std::lock_guard lock(mutex_);
     if (absl::Status status = ReadRecords(); !status.ok()) return status;
+    if (absl::Status status = ReadOtherPairs(new_pair); !status.ok()) return status;
     ResumeDrafts();
   }
   // A new pair that is refused changes nothing in PostgreSQL.

@@ -39,6 +39,7 @@
 #include "client/hybrid/projector/restores.h"
 #include "client/hybrid/projector/seeds.h"
 #include "client/hybrid/rows/binding.h"
+#include "client/hybrid/setup/shared_tables.h"
 #include "client/hybrid/state/mode.h"
 #include "client/hybrid/state/records.h"
 
@@ -202,6 +203,8 @@ class Mappings {
   absl::Status ReadRecords();
   absl::Status NoteLostTargets();
   std::vector<Entry*> TakeFindings();
+  absl::Status ReadOtherPairs(bool new_pair);
+  absl::Status CheckOtherPairs(const std::vector<Entry*>& entries);
   void ResumeDrafts();
   absl::Status PrepareTargets(std::vector<Entry*>& changed);
   absl::Status PrepareTable(const std::string& table, const std::vector<api::Table>& known,
@@ -266,6 +269,7 @@ class Mappings {
   std::map<std::string, std::pair<size_t, Clock::time_point>> sweeping_;
   bool begins_new_pair_ = false;
   Clock::time_point refreshed_{};
+  SharedTables shared_;
   RecoverableTables recoverable_{records_};
   Preparations preparations_{client_, [this](const api::Table&) { return CheckModes(); }};
 

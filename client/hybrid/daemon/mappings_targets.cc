@@ -1,4 +1,6 @@
 // Prepares the mappings' tables in Fastpath. Only its own mappings wait for a table.
+#include <spdlog/spdlog.h>
+
 #include <algorithm>
 #include <chrono>
 #include <set>
@@ -21,6 +23,33 @@ constexpr std::chrono::seconds kResumeDraftsLimit{3};
 constexpr std::chrono::milliseconds kLookAwaitsTables{100};
 
 }  // namespace
+
+absl::Status Mappings::ReadOtherPairs(bool new_pair) {
+  absl::StatusOr<SharedTables> read = SharedTables::Read(records_);
+  if (!read.ok()) return read.status();
+  shared_ = *std::move(read);
+  const absl::StatusOr<Names> warnings = shared_.Warnings(client_, config_.mappings);
+  for (const std::string& warning : warnings.value_or(Names()))
+    spdlog::warn("table_is_shared reason=\"{}\"", warning);
+  absl::Status status;
+  for (const Entry& entry : entries_) {
+    if (new_pair) status.Update(shared_.CheckNewcomer(entry.mapping));
+  }
+  return status;
+}
+
+absl::Status Mappings::CheckOtherPairs(const std::vector<Entry*>& entries) {
+  const auto check = [&] {
+    absl::Status status;
+    for (const Entry* const entry : entries) status.Update(shared_.CheckNewcomer(entry->mapping));
+    return status;
+  };
+  if (check().ok()) return absl::OkStatus();
+  // The other pair may have left since.
+  if (absl::StatusOr<SharedTables> read = SharedTables::Read(records_); read.ok())
+    shared_ = *std::move(read);
+  return check();
+}
 
 // After a `drop`, a new slot may wait long for open transactions, and saves must be owed meanwhile.
 // PrepareTargets repeats and reports a change that fails here.
@@ -98,6 +127,7 @@ absl::Status Mappings::PrepareTable(const std::string& table, const std::vector<
   absl::Status status = recoverable_.Check(table, known);
   for (Entry* const entry : entries) entry->awaits_restore = !status.ok();
   if (status.ok()) status = CheckOwners(rules);
+  if (status.ok()) status = CheckOtherPairs(entries);
   if (status.ok()) status = NoteRestored(table, known);
   if (status.ok()) status = preparations_.Prepare(mappings, known, until);
   if (!absl::IsFailedPrecondition(status) && !absl::IsUnavailable(status)) return status;

@@ -10,6 +10,8 @@
 #include "client/hybrid/postgres/times.h"
 #include "client/hybrid/projector/health.h"
 #include "client/hybrid/projector/notes.h"
+#include "client/hybrid/setup/admission.h"
+#include "client/hybrid/setup/shared_tables.h"
 #include "client/hybrid/state/definition.h"
 #include "client/hybrid/state/mode.h"
 #include "client/hybrid/state/replaced_drafts.h"
@@ -71,6 +73,18 @@ absl::Status AddSavedWarnings(Records& records, std::vector<std::string>& warnin
   return replaced.status();
 }
 
+absl::Status AddFileWarnings(Records& records, const PairConfig& config, const std::string& file,
+                             std::vector<std::string>& warnings) {
+  const absl::StatusOr<std::string> why = Admission(records, config, file).WhyKeptOut();
+  if (!why.ok()) return why.status();
+  if (!why->empty()) warnings.push_back(*why);
+  const absl::StatusOr<SharedTables> shared = SharedTables::Read(records);
+  if (!shared.ok()) return shared.status();
+  const auto clashes = shared->Warnings(records.client(), config.mappings);
+  if (clashes.ok()) warnings.insert(warnings.end(), clashes->begin(), clashes->end());
+  return clashes.status();
+}
+
 // PostgreSQL has no useful estimate for a table that was never analysed.
 std::string ProgressOf(const MappingRecord& record) {
   if (record.expected <= record.rows) return absl::StrCat(record.rows, " rows");
@@ -127,11 +141,15 @@ bool PairStatus::healthy() const {
          });
 }
 
-absl::StatusOr<PairStatus> ReadPairStatus(client::Client& client, const PairConfig& config) {
+absl::StatusOr<PairStatus> ReadPairStatus(client::Client& client, const PairConfig& config,
+                                          const std::string& file) {
   Records records(client, config.postgres.slot);
   PairStatus status{records.pair()};
   if (absl::Status read = ReadDaemon(client, records, status); !read.ok()) return read;
   if (absl::Status read = AddSavedWarnings(records, status.bulletin.warnings); !read.ok())
+    return read;
+  if (absl::Status read = AddFileWarnings(records, config, file, status.bulletin.warnings);
+      !read.ok())
     return read;
   const absl::StatusOr<Modes> modes = ReadModes(client, status.pair);
   if (!modes.ok()) return modes.status();

@@ -35,7 +35,8 @@ struct PairStatus {
   bool healthy() const;
 };
 
-absl::StatusOr<PairStatus> ReadPairStatus(client::Client& client, const PairConfig& config);
+absl::StatusOr<PairStatus> ReadPairStatus(client::Client& client, const PairConfig& config,
+                                          const std::string& file);
 std::string TextOf(const PairStatus& status);
 std::string JsonOf(const PairStatus& status);
 

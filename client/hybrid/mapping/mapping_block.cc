@@ -320,6 +320,7 @@ absl::StatusOr<Mapping> ReadMappingBlock(const TomlFile& file, const toml::table
        {"write_behind", Attributes(file, drafts)},
        {"seed_drafts", file.Flag(mapping.seed_drafts)},
        {"delete_ends_drafts", file.Flag(mapping.delete_ends_drafts)},
+       {"shared_table", file.Flag(mapping.shared_table)},
        {"await_restore", file.Flag(mapping.await_restore)},
        {"write_every_ms", Duration(file, kWriteEveryMinMs, mapping.write_every)},
        {"owed_limit_bytes", file.Integer(1, model::kOwedLimitBytes, mapping.owed_limit_bytes)},

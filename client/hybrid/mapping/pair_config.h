@@ -82,6 +82,7 @@ struct Mapping {
   // Whether columns that are named like secrets stay out, unless the mapping names them. If it is
   // not set, they are copied, and a later one causes a warning.
   std::optional<bool> leave_secrets = {};
+  bool shared_table = false;  // Other pairs may write its table, with other keys.
 
   const std::string& ttl_attribute() const { return ttl ? ttl->attribute : expires; }
   std::string FreshPair() const { return fresh ? pair : ""; }  // As its table must have it.

@@ -209,9 +209,7 @@ absl::Status Admission::Save(Place place) {
   return status;
 }
 
-absl::StatusOr<Admission::Verdict> Admission::DecideOnce(bool claim) {
-  if (absl::Status status = Read(); !status.ok()) return status;
-  Place place = KnownPlace();
+absl::Status Admission::NoteValues(Place& place) {
   const absl::StatusOr<bool> foreign = IsForeign(place);
   if (!foreign.ok()) return foreign.status();
   if (*foreign) return absl::FailedPreconditionError(ForeignWords());
@@ -225,7 +223,13 @@ absl::StatusOr<Admission::Verdict> Admission::DecideOnce(bool claim) {
   if (*clone) place.database.number = 0;
   if (!own_) place.started = pair_.counter;
   place.matched |= HasPairsDatabase();
+  return absl::OkStatus();
+}
 
+absl::StatusOr<Admission::Verdict> Admission::DecideOnce(bool claim) {
+  if (absl::Status status = Read(); !status.ok()) return status;
+  Place place = KnownPlace();
+  if (absl::Status status = NoteValues(place); !status.ok()) return status;
   const bool adopted = claim && Compare(place).admitted && Adopt(place);
   had_pairs_database_ |= HasPairsDatabase();
   Verdict verdict = Compare(place);
@@ -273,12 +277,35 @@ void Admission::Leave() {
   Save(std::move(place)).IgnoreError();  // Otherwise the warning lapses.
 }
 
-absl::StatusOr<std::string> Admission::WhyOtherDatabase(bool may_be_next) {
+absl::StatusOr<bool> Admission::ReadIfKnown() {
   const auto table = records_.client().Get(client::Key(kPairTable, records_.pair())).Wait();
-  if (table.code() == api::TABLE_NOT_FOUND || (table.ok() && !table->item)) return std::string();
-  absl::Status status = table.ok() ? Read() : ToStatus(table.failure(), "read the pair's state");
-  if (status.ok()) status = Identify();
-  if (!status.ok()) return status;
+  if (table.code() == api::TABLE_NOT_FOUND || (table.ok() && !table->item)) return false;
+  if (!table.ok()) return ToStatus(table.failure(), "read the pair's state");
+  if (absl::Status status = Read(); !status.ok()) return status;
+  return true;
+}
+
+absl::StatusOr<std::string> Admission::WhyKeptOut() {
+  const absl::StatusOr<bool> known = ReadIfKnown();
+  if (!known.ok()) return known.status();
+  if (!*known) return std::string();
+  Place place = KnownPlace();
+  // `status` at the pair's own places does not wait for a PostgreSQL that is down.
+  const bool current =
+      pair_.address == DigestOfAddress(config_) && place.database.text == pair_.database.text;
+  if (!database_ && !current) Identify().IgnoreError();
+  const absl::Status noted = NoteValues(place);
+  if (absl::IsFailedPrecondition(noted)) return Words(noted);
+  if (!noted.ok()) return noted;
+  const Verdict verdict = Compare(place);
+  return verdict.admitted ? "" : "a daemon with this file " + verdict.warning;
+}
+
+absl::StatusOr<std::string> Admission::WhyOtherDatabase(bool may_be_next) {
+  const absl::StatusOr<bool> known = ReadIfKnown();
+  if (!known.ok()) return known.status();
+  if (!*known) return std::string();
+  if (absl::Status status = Identify(); !status.ok()) return status;
   const Place place = KnownPlace();
   const absl::StatusOr<bool> foreign = IsForeign(place);
   if (!foreign.ok()) return foreign.status();

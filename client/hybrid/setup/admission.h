@@ -34,6 +34,8 @@ class Admission {
   // For commands; writes nothing. Returns why the database or the file is not the pair's, or "".
   // `may_be_next`: also accepts a database to which `run` would move the pair.
   absl::StatusOr<std::string> WhyOtherDatabase(bool may_be_next);
+  // For commands; writes nothing. Returns why `run` would keep this file out, or "".
+  absl::StatusOr<std::string> WhyKeptOut();
   // `fastpath-pair use`: the file's values become the pair's, and the newest.
   absl::Status Impose();
 
@@ -44,6 +46,8 @@ class Admission {
   absl::Status Identify();
   absl::StatusOr<Verdict> Decide(bool claim);
   absl::StatusOr<Verdict> DecideOnce(bool claim);
+  absl::StatusOr<bool> ReadIfKnown();  // False: there is no such pair.
+  absl::Status NoteValues(Place& place);
   Place KnownPlace() const;
   bool HasPairsDatabase() const;
   absl::StatusOr<bool> IsForeign(const Place& place);

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <array>
 #include <set>
+#include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -53,6 +55,26 @@ absl::StatusOr<Rows> ReadSystemAndTimeline(Postgres& postgres, const PostgresOpt
   absl::StatusOr<Postgres> link = Postgres::Connect(options, Link::kReplication);
   if (!link.ok()) return link.status();
   return link->Query("IDENTIFY_SYSTEM", kIdentifying);
+}
+
+// The mappings that the pair follows, and their tables in Fastpath.
+struct FollowedPart {
+  Names mappings;
+  std::vector<api::Table> tables;
+};
+
+absl::StatusOr<FollowedPart> ReadFollowedPart(Records& records) {
+  const absl::StatusOr<Names> names = records.ListFollowed();
+  if (!names.ok()) return names.status();
+  const auto saved = records.ReadMappings(*names);
+  if (!saved.ok()) return saved.status();
+  auto tables = records.client().ListTables().Wait();
+  if (!tables.ok()) return ToStatus(tables.failure(), "list the tables");
+  std::erase_if(*tables, [&](const api::Table& table) {
+    return std::ranges::none_of(
+        *saved, [&](const auto& record) { return record && record->space == table.space(); });
+  });
+  return FollowedPart{*names, std::move(*tables)};
 }
 
 }  // namespace
@@ -113,32 +135,20 @@ absl::StatusOr<bool> HasRecordedMappings(Records& records, const PairConfig& con
 }
 
 absl::StatusOr<bool> SharesNoMapping(Records& records, const PairConfig& config) {
-  const absl::StatusOr<Names> names = records.ListFollowed();
-  if (!names.ok()) return names.status();
-  const auto saved = records.ReadMappings(*names);
-  if (!saved.ok()) return saved.status();
-  const auto tables = records.client().ListTables().Wait();
-  if (!tables.ok()) return ToStatus(tables.failure(), "list the tables");
-  return !names->empty() && std::ranges::none_of(config.mappings, [&](const Mapping& mapping) {
-    const auto table = std::ranges::find(*tables, mapping.into, &api::Table::name);
-    return Has(*names, mapping.name) || std::ranges::any_of(*saved, [&](const auto& record) {
-             return record && table != tables->end() && record->space == table->space();
-           });
-  });
+  const absl::StatusOr<FollowedPart> followed = ReadFollowedPart(records);
+  if (!followed.ok()) return followed.status();
+  const auto shared = [&](const Mapping& mapping) {
+    return Has(followed->mappings, mapping.name) ||
+           std::ranges::count(followed->tables, mapping.into, &api::Table::name) > 0;
+  };
+  return !followed->mappings.empty() && std::ranges::none_of(config.mappings, shared);
 }
 
 absl::StatusOr<bool> SwitchesPromisesOff(Records& records, const PairConfig& config) {
-  const absl::StatusOr<Names> names = records.ListFollowed();
-  if (!names.ok()) return names.status();
-  const auto saved = records.ReadMappings(*names);
-  if (!saved.ok()) return saved.status();
-  const auto tables = records.client().ListTables().Wait();
-  if (!tables.ok()) return ToStatus(tables.failure(), "list the tables");
-  return std::ranges::any_of(*tables, [&](const api::Table& table) {
-    const auto fills_it = [&](const auto& record) {
-      return record && record->space == table.space();
-    };
-    if (std::ranges::none_of(*saved, fills_it) || table.write_behind().items()) return false;
+  const absl::StatusOr<FollowedPart> followed = ReadFollowedPart(records);
+  if (!followed.ok()) return followed.status();
+  return std::ranges::any_of(followed->tables, [&](const api::Table& table) {
+    if (table.write_behind().items()) return false;
     const auto mapping = std::ranges::find(config.mappings, table.name(), &Mapping::into);
     const bool mapped = mapping != config.mappings.end();
     if (table.fresh_pair() == records.pair() && !(mapped && mapping->fresh)) return true;

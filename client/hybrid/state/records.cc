@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "client/batch.h"
+#include "client/hybrid/postgres/hazards.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/state/record_fields.h"
 #include "client/pages.h"
@@ -277,14 +278,35 @@ absl::StatusOr<std::vector<std::string>> Records::List(const std::string& prefix
   return names;
 }
 
+absl::StatusOr<std::vector<TableWriter>> Records::ListWriters() {
+  std::vector<TableWriter> writers;
+  client::Pages pages(
+      *client_, kPairTable,
+      client::ScanOptions()
+          .Filter(Attr(kKey).Contains("/mapping/") && client::AttrExists("shape"))
+          .Projection({client::Path(kKey), client::Path("space"), client::Path("prefixes"),
+                       client::Path("state"), client::Path("cause")}));
+  while (!pages.done()) {
+    const auto page = pages.Next().Wait();
+    if (page.code() == api::TABLE_NOT_FOUND) break;
+    if (!page.ok()) return ToStatus(page.failure(), "read the states of all pairs");
+    for (const Item& item : page->items) {
+      const std::pair<std::string, std::string> names =
+          absl::StrSplit(TextAt(item, kKey), "/mapping/");
+      MappingRecord record = MappingOf(item);
+      if (record.cause == cause::kLeft) continue;
+      writers.push_back({names.first, names.second, record.space, std::move(record.prefixes),
+                         record.state == MappingRecord::State::kStopped});
+    }
+  }
+  return writers;
+}
+
 absl::StatusOr<std::string> Records::OtherPairOf(uint32_t space) {
-  if (absl::Status status = Open(); !status.ok()) return status;
-  const auto names = List(
-      "", Attr(kKey).Contains("/mapping/") && Attr("space") == space && Attr("state") != "stopped");
-  if (!names.ok()) return names.status();
-  for (const std::string& name : *names) {
-    std::string pair = name.substr(0, name.find('/'));
-    if (pair != pair_) return pair;
+  const absl::StatusOr<std::vector<TableWriter>> writers = ListWriters();
+  if (!writers.ok()) return writers.status();
+  for (const TableWriter& writer : *writers) {
+    if (writer.pair != pair_ && writer.space == space && !writer.stopped) return writer.pair;
   }
   return std::string();
 }

@@ -141,6 +141,15 @@ struct Aside {
   std::optional<uint64_t> partition = {};
 };
 
+// A mapping of any pair that has begun to write a table, and has not left its file.
+struct TableWriter {
+  std::string pair;
+  std::string mapping;
+  uint32_t space = 0;
+  std::vector<std::string> prefixes;  // As MappingRecord's.
+  bool stopped = false;
+};
+
 class Records {
  public:
   Records(client::Client& client, std::string pair) : client_(&client), pair_(std::move(pair)) {}
@@ -173,6 +182,7 @@ class Records {
       const std::vector<std::string>& names);
   // Returns the names of the mappings that are not stopped.
   absl::StatusOr<std::vector<std::string>> ListFollowed();
+  absl::StatusOr<std::vector<TableWriter>> ListWriters();
   // Returns another pair with a running mapping into the table of this space, or "".
   absl::StatusOr<std::string> OtherPairOf(uint32_t space);
   // Begins a copy and replaces the old record.

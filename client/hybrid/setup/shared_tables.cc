@@ -1,0 +1,89 @@
+#include "client/hybrid/setup/shared_tables.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "client/hybrid/projector/prefixes.h"
+
+namespace fastpath::hybrid {
+namespace {
+
+// Mappings of one name share their fences, so each one's sweep removes the other's items.
+bool Clashes(const Mapping& mapping, const api::Table& table, const TableWriter& other) {
+  if (other.pair == mapping.pair || other.space != table.space()) return false;
+  if (other.mapping == mapping.name) return true;
+  const std::vector<std::string> own = PrefixesOf(mapping);
+  for (size_t i = 0; i < std::min(own.size(), other.prefixes.size()); ++i) {
+    if (!own[i].starts_with(other.prefixes[i]) && !other.prefixes[i].starts_with(own[i]))
+      return false;
+  }
+  return !mapping.shared_table;
+}
+
+std::string ClashWords(const Mapping& mapping, const TableWriter& other) {
+  return absl::StrCat(
+      "mapping ", mapping.name, " can overwrite the items of the pair ", other.pair,
+      " in the table ", mapping.into,
+      ". Name another table in `into`. If their rows never have the same key, give the mappings "
+      "different names, and set shared_table = true. If that pair is gone, run `fastpath-pair drop "
+      "--forget` with its file");
+}
+
+}  // namespace
+
+absl::StatusOr<SharedTables> SharedTables::Read(Records& records) {
+  auto tables = records.client().ListTables().Wait();
+  if (!tables.ok()) return ToStatus(tables.failure(), "list the tables");
+  absl::StatusOr<std::vector<TableWriter>> writers = records.ListWriters();
+  if (!writers.ok()) return writers.status();
+  SharedTables read;
+  read.tables_ = std::move(*tables);
+  read.writers_ = *std::move(writers);
+  return read;
+}
+
+const api::Table* SharedTables::TableOf(const Mapping& mapping) const {
+  const auto table = std::ranges::find(tables_, mapping.into, &api::Table::name);
+  return table == tables_.end() ? nullptr : &*table;
+}
+
+// A table that was deleted and restored has another space.
+bool SharedTables::Writes(const Mapping& mapping, const api::Table& table) const {
+  return std::ranges::any_of(writers_, [&](const TableWriter& own) {
+    if (own.pair != mapping.pair) return false;
+    return own.space == table.space() ||
+           (own.mapping == mapping.name &&
+            std::ranges::count(tables_, own.space, &api::Table::space) == 0);
+  });
+}
+
+absl::Status SharedTables::CheckNewcomer(const Mapping& mapping) const {
+  const api::Table* const table = TableOf(mapping);
+  if (table == nullptr || Writes(mapping, *table)) return absl::OkStatus();
+  for (const TableWriter& other : writers_) {
+    if (Clashes(mapping, *table, other))
+      return absl::FailedPreconditionError(ClashWords(mapping, other));
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::vector<std::string>> SharedTables::Warnings(
+    client::Client& client, const std::vector<Mapping>& mappings) const {
+  std::vector<std::string> warnings;
+  for (const Mapping& mapping : mappings) {
+    const api::Table* const table = TableOf(mapping);
+    if (table == nullptr || !Writes(mapping, *table)) continue;
+    for (const TableWriter& other : writers_) {
+      if (!Clashes(mapping, *table, other)) continue;
+      const absl::StatusOr<std::string> active = Records(client, other.pair).ReadActive();
+      if (!active.ok()) return active.status();
+      if (active->empty()) continue;
+      warnings.push_back(ClashWords(mapping, other));
+      break;
+    }
+  }
+  return warnings;
+}
+
+}  // namespace fastpath::hybrid
