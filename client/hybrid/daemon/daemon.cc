@@ -65,6 +65,7 @@ void BeginInNewCluster(Start& start) {
 
 Daemon::Daemon(DaemonOptions options, client::Client client, const std::stop_token& stop)
     : options_(std::move(options)),
+      name_(WhoAmI()),
       stop_(stop),
       postgres_{.url = options_.config.postgres.url,
                 .password_file = options_.config.postgres.password_file,
@@ -133,7 +134,7 @@ void Daemon::KeepHouse(const std::stop_token& stop) {
     file_.Poll();
     // The stream tells it if Fastpath does not answer.
     if (counters_.active && !stop_.stop_requested())
-      WriteBulletin(*client_, pair, counters_).IgnoreError();
+      WriteBulletin(*client_, pair, name_, counters_).IgnoreError();
   }
 }
 
@@ -188,7 +189,7 @@ absl::Status Daemon::Obey(const absl::StatusOr<Admission::Verdict>& verdict) {
 absl::Status Daemon::WaitForLease() {
   if (holder_ == nullptr) {
     if (absl::Status status = records_.Open(); !status.ok()) return status;
-    holder_ = std::make_unique<Holder>(*client_, records_.LeaseName(), WhoAmI());
+    holder_ = std::make_unique<Holder>(*client_, records_.LeaseName(), name_);
     StartConsolidator();
   }
   std::chrono::steady_clock::time_point said{};

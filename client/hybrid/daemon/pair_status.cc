@@ -1,6 +1,7 @@
 #include "client/hybrid/daemon/pair_status.h"
 
 #include <algorithm>
+#include <chrono>
 #include <map>
 #include <utility>
 
@@ -15,12 +16,14 @@
 #include "client/hybrid/state/definition.h"
 #include "client/hybrid/state/mode.h"
 #include "client/hybrid/state/replaced_drafts.h"
+#include "client/hybrid/workers/worker.h"
 #include "partition/model/json.h"
 
 namespace fastpath::hybrid {
 namespace {
 
 constexpr int64_t kBulletinAgeLimitS = 20;
+constexpr std::chrono::seconds kNextBulletinLimit{1};
 
 std::string StateOf(const std::optional<MappingRecord>& record) {
   if (!record) return "new";
@@ -51,11 +54,24 @@ absl::Status ReadDaemon(client::Client& client, Records& records, PairStatus& st
   absl::StatusOr<std::optional<Bulletin>> read = ReadBulletin(client, status.pair);
   if (!read.ok()) return read.status();
   Bulletin& bulletin = status.bulletin = read->value_or(Bulletin());
+  const bool former = !bulletin.daemon.empty() && bulletin.daemon != status.active;
+  if (former && !status.active.empty()) bulletin = {};
   if (status.active.empty() || NowS() - bulletin.at_s > kBulletinAgeLimitS) {
     bulletin.following = false;
     bulletin.health = status.active.empty() ? "no daemon is active" : "has not reported its state";
   }
   return absl::OkStatus();
+}
+
+// A daemon that has just taken over may follow already, and say so only in its next bulletin.
+absl::Status AwaitDaemon(client::Client& client, Records& records, PairStatus& status) {
+  const auto until = std::chrono::steady_clock::now() + kNextBulletinLimit;
+  for (;; SleepFor(kSlice)) {
+    if (absl::Status read = ReadDaemon(client, records, status); !read.ok()) return read;
+    if (status.active.empty() || status.bulletin.following ||
+        std::chrono::steady_clock::now() >= until)
+      return absl::OkStatus();
+  }
 }
 
 // These do not depend on an active daemon.
@@ -145,7 +161,7 @@ absl::StatusOr<PairStatus> ReadPairStatus(client::Client& client, const PairConf
                                           const std::string& file) {
   Records records(client, config.postgres.slot);
   PairStatus status{records.pair()};
-  if (absl::Status read = ReadDaemon(client, records, status); !read.ok()) return read;
+  if (absl::Status read = AwaitDaemon(client, records, status); !read.ok()) return read;
   if (absl::Status read = AddSavedWarnings(records, status.bulletin.warnings); !read.ok())
     return read;
   if (absl::Status read = AddFileWarnings(records, config, file, status.bulletin.warnings);

@@ -53,7 +53,8 @@ uint64_t Bulletin::LagMsOf(const std::string& mapping) const {
   return found == lags_ms.end() ? lag_ms : found->second;
 }
 
-absl::Status WriteBulletin(client::Client& client, const std::string& pair, Counters& counters) {
+absl::Status WriteBulletin(client::Client& client, const std::string& pair,
+                           const std::string& daemon, Counters& counters) {
   std::vector<std::string> errors;
   for (const auto& [mapping, error] : counters.notices.errors()) {
     errors.push_back(absl::StrCat(error.at_s, " ", mapping, " ", error.text));
@@ -63,6 +64,7 @@ absl::Status WriteBulletin(client::Client& client, const std::string& pair, Coun
   const client::Item item =
       client::MakeItem({{"key", pair + "/status"},
                         {"at", NowS()},
+                        {"daemon", daemon},
                         {"following", health.alive},
                         {"health", health.words},
                         {"partial", counters.mappings_partial > 0},
@@ -84,6 +86,7 @@ absl::StatusOr<std::optional<Bulletin>> ReadBulletin(client::Client& client,
   const client::Item& item = *got->item;
   Bulletin read{static_cast<int64_t>(NumberAt(item, "at")), TruthAt(item, "following"),
                 TextAt(item, "health"), NumberAt(item, "lag_ms"), TextsAt(item, "warnings")};
+  read.daemon = TextAt(item, "daemon");
   for (const std::string& error : TextsAt(item, "errors")) {
     const std::vector<std::string> parts = absl::StrSplit(error, absl::MaxSplits(' ', 2));
     if (parts.size() == 3) read.errors[parts[1]] = {NumberOf<int64_t>(parts[0]), parts[2]};

@@ -3,7 +3,7 @@
 //
 //   PAIR/status   {at: N, following: BOOL, health: S, lag_ms: N, warnings: L of S,
 //                  errors: L of "TIME MAPPING TEXT", delay_us: N, lags: L of "MS MAPPING",
-//                  partial: BOOL}
+//                  partial: BOOL, daemon: S}
 //
 // `delay_us` is for repositories: the mean time from a commit to its first item, since the last
 // bulletin. Mappings with a query do not count. It is 0 if there was no commit.
@@ -34,12 +34,14 @@ struct Bulletin {
   std::vector<std::string> warnings;
   std::map<std::string, Notices::Error> errors;  // By mapping; the stream's under "".
   std::map<std::string, uint64_t> lags_ms;       // The latest mappings; all others under "".
+  std::string daemon = {};  // As the lease names its writer. Earlier releases leave it empty.
 
   uint64_t LagMsOf(const std::string& mapping) const;
 };
 
 // Keeps at most 100 warnings and 100 errors.
-absl::Status WriteBulletin(client::Client& client, const std::string& pair, Counters& counters);
+absl::Status WriteBulletin(client::Client& client, const std::string& pair,
+                           const std::string& daemon, Counters& counters);
 absl::StatusOr<std::optional<Bulletin>> ReadBulletin(client::Client& client,
                                                      const std::string& pair);
 
