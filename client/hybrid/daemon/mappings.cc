@@ -46,22 +46,42 @@ MappingRecord Proved(MappingRecord record, const Proof& proof, Fingerprint finge
   return record;
 }
 
-// A column that was there when the rules were written is copied on purpose.
-Names LateSecrets(const MappingRecord& before, const Fingerprint& now, const BoundMapping& rules) {
+// A column that was there when the rules were written is copied or left out on purpose.
+Names LateSecrets(const MappingRecord& before, const Fingerprint& now, const Proof& proof) {
   const auto then = before.fingerprint.facts.find("rules");
   const bool same_rules =
       then != before.fingerprint.facts.end() && then->second == now.facts.at("rules");
-  Names late = rules.secrets();
+  Names late = proof.rules->secrets();
   std::erase_if(late, [&](const std::string& name) {
     return !Has(before.secrets, name) && (!same_rules || Has(before.led, name));
   });
+  if (!same_rules || proof.rules->mapping().query) return late;
+  for (const std::string& name : proof.rules->left_secrets()) {
+    if (Has(before.secrets, name) || Has(before.led, name) ||
+        WasRead(before.fingerprint, proof, name))
+      late.push_back(name);
+  }
   return late;
 }
 
-std::string SecretWarning(const std::string& mapping, const std::string& column) {
-  return absl::StrCat("mapping ", mapping, " copies the new column ", InQuotes(column),
+std::string SecretWarning(const Mapping& mapping, const std::string& column) {
+  if (mapping.leave_secrets.value_or(false)) {
+    return absl::StrCat("mapping ", mapping.name, " no longer copies the column ", InQuotes(column),
+                        ", which now looks like a secret, so items lose its attribute. Add it to "
+                        "`leave` to accept that, or set leave_secrets = false");
+  }
+  return absl::StrCat("mapping ", mapping.name, " copies the new column ", InQuotes(column),
                       ", which is named like a secret. Add leave_secrets = true to leave it out, "
                       "or false to accept it");
+}
+
+void LogLeftSecrets(const ProofPtr& before, const Proof& now) {
+  if (!now.rules) return;
+  for (const std::string& column : now.rules->left_secrets()) {
+    if (before != nullptr && before->rules && Has(before->rules->left_secrets(), column)) continue;
+    spdlog::info("secret_left_out mapping={} column={}", now.rules->mapping().name,
+                 InQuotes(column));
+  }
 }
 
 // A live record of an earlier release lists no drafts, but its rules cover the seeded ones.
@@ -293,6 +313,7 @@ std::vector<Mappings::Entry*> Mappings::TakeFindings() {
     const bool same = found.proof == entry.found.proof &&
                       ProblemText(found.problem) == ProblemText(entry.found.problem);
     if (!entry.locked && !same) {
+      LogLeftSecrets(entry.found.proof, *found.proof);
       entry.found = found;
       entry.judged = false;
     }
@@ -310,7 +331,7 @@ absl::Status Mappings::Judge(Entry& entry) {
   const MappingRecord& before = entry.record;
   MappingRecord record = Proved(before, entry.proof(), FingerprintOf(entry.proof(), timeline_));
   record.space = entry.space;
-  record.secrets = LateSecrets(before, record.fingerprint, *entry.proof().rules);
+  record.secrets = LateSecrets(before, record.fingerprint, entry.proof());
   // A table that was restored with its fences may have items from before a change of the key.
   const Names prefixes = PrefixesOf(entry.mapping);
   const bool unfenced = entry.unready.empty() && std::exchange(entry.unfenced, false);
@@ -428,7 +449,7 @@ void Mappings::Tell() {
       warnings.push_back(absl::StrCat("mapping ", name, ": ", entry.proof().hazards[i].Text()));
     }
     for (const std::string& column : record.secrets)
-      warnings.push_back(SecretWarning(name, column));
+      warnings.push_back(SecretWarning(entry.mapping, column));
     const bool unready = !entry.unready.empty() && !entry.found.problem;
     if (unready && Clock::now() - entry.unready_since > kWarnOfUnreadyAfter) {
       warnings.push_back(absl::StrCat("mapping ", name, " ", entry.unready));

@@ -216,6 +216,8 @@ BindingPtr Mappings::BindStream(const Entry& entry, size_t place, const Relation
   for (const Family::Attribute& attribute : proof.catalogue.families[place].columns) {
     if (attribute.generated != 0) mapping.leave.push_back(attribute.column.name);
   }
+  // Such a column stays out even if it had a harmless type for a while.
+  for (const std::string& name : proof.rules->left_secrets()) mapping.leave.push_back(name);
   std::erase_if(mapping.leave, [&](const std::string& name) { return !sent(name); });
   Relation named = relation;  // Rows are read again under the table's present name.
   named.schema = mapping.schema;

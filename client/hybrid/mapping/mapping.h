@@ -53,6 +53,8 @@ class BoundMapping {
   const std::vector<std::string>& owned() const { return owned_; }
   // Those of them that are named like secrets, if the mapping says nothing about that.
   const std::vector<std::string>& secrets() const { return secrets_; }
+  // The columns that stay out only because of `leave_secrets`.
+  const std::vector<std::string>& left_secrets() const { return left_secrets_; }
   // The table of Fastpath as the mapping needs it: name, keys, TTL attribute and fresh reads.
   api::Table Definition() const;
 
@@ -88,6 +90,7 @@ class BoundMapping {
   std::vector<BoundAttribute> attributes_;
   std::vector<std::string> owned_;
   std::vector<std::string> secrets_;
+  std::vector<std::string> left_secrets_;
 };
 
 // FailedPrecondition: the table does not fit the mapping: a column is missing, a type has no form,

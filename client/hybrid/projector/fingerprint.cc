@@ -367,6 +367,14 @@ Blindness BlindnessSince(const Fingerprint& before, const Proof& proof, IsEmpty 
   return table.MayHaveLeftStream() ? Blindness::kLaterRows : Blindness::kNone;
 }
 
+bool WasRead(const Fingerprint& before, const Proof& proof, const std::string& column) {
+  const Family& family = proof.catalogue.families.front();
+  return std::ranges::any_of(family.columns, [&](const Family::Attribute& each) {
+    return each.column.name == column &&
+           before.facts.contains(absl::StrCat("column ", family.table().id, " ", each.number));
+  });
+}
+
 bool SameOrder(const Fingerprint& before, const Fingerprint& now) {
   return before.facts.empty() || FactOf(before.facts, "order") == FactOf(now.facts, "order");
 }

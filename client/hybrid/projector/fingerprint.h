@@ -33,6 +33,9 @@ enum class Blindness : uint8_t {
 // Requires a mapping with `delete_ends_drafts`.
 Blindness BlindnessSince(const Fingerprint& before, const Proof& proof, IsEmpty is_empty);
 
+// Whether the mapping read this column of its table under `before`, by any name.
+bool WasRead(const Fingerprint& before, const Proof& proof, const std::string& column);
+
 // Whether a copy that began under `before` can go on after its last key.
 bool SameOrder(const Fingerprint& before, const Fingerprint& now);
 

@@ -74,6 +74,7 @@ TableUse UseOf(const Mapping& mapping, const Proof& proof, const Family& family)
   TableUse use;
   for (const Family::Attribute& attribute : family.columns) {
     const std::string& name = attribute.column.name;
+    if (Has(proof.rules->left_secrets(), name)) continue;
     if (attribute.generated == 0 && Reads(mapping, name)) use.read.push_back(name);
   }
   for (const KeyRule& rule : mapping.key) {

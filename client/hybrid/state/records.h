@@ -121,7 +121,7 @@ struct MappingRecord {
   std::vector<std::string> seeded;
   bool doubts_drafts = false;  // The copy seeds those anew, since a key may have another row now.
   StreamGap gap;               // Only with `doubts_drafts`.
-  std::vector<std::string> secrets;  // Copied columns that came later, and are named like secrets.
+  std::vector<std::string> secrets;  // Columns that came to look like secrets, and need a warning.
   // Fastpath has every row up to the stream's position.
   bool whole = false;
   // The latest verification since the copy: its Unix time, and the differences that remained.
