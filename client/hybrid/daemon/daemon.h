@@ -68,8 +68,8 @@ class Daemon {
   void SetActive(bool active);
   absl::Status OnBroken(const absl::Status& status);
 
-  DaemonOptions options_;
-  const std::string name_;  // Only Run's thread uses its `config`.
+  DaemonOptions options_;  // Only Run's thread uses its `config`.
+  const std::string name_;
   const std::stop_token stop_;
   const PostgresOptions postgres_;
   Counters counters_;

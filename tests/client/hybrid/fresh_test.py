@@ -283,10 +283,10 @@ class Settings(fresh_reads.Case):
     def test_one_pair_only(self) -> None:
         self.goods()
         self.sql("CREATE TABLE $t_shard (LIKE $t INCLUDING ALL); INSERT INTO $t_shard VALUES (7, 'other', 7)")
-        shard = self.world.daemon(f"{self.name}_shard", self.named(mapping("$t_shard", PLAIN + 'into = "$t"')))
+        shard = self.world.daemon(f"{self.name}_shard", self.named(mapping("$t_shard", PLAIN + 'into = "$t"\nshared_table = true')))
         shard.start()
         pair.eventually("the other pair runs", lambda: shard.said("mapping_live"))
-        self.configure(mapping())
+        self.configure(mapping(more=FRESH + "shared_table = true"))
         self.daemon.start()
         self.assertEqual(self.daemon.process.wait(pair.PATIENCE_S), 1)
         self.assertTrue(self.daemon.said(f"belongs to the pair {self.name}_shard"))

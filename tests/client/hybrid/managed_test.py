@@ -94,6 +94,23 @@ class Managed(fresh_reads.Case):
         self.assertEqual(set(json.loads(self.world.fastpath.items(self.name)[0])), {"id", "name", "price"})
         pair.eventually("the warning ends", lambda: not self.status()["warnings"])
 
+    def test_secrets_that_are_left_out(self) -> None:
+        self.goods()
+        self.follow(served.mapping("$t", more="leave_secrets = true\nprotect = true"))
+        copy = self.state()["copy"]
+        for change in ("ADD api_token text DEFAULT 'hidden'", "ALTER api_token TYPE varchar(9)", "DROP api_token"):
+            self.sql(f"ALTER TABLE $t {change}; UPDATE $t SET price = price + 1")
+            self.assert_equal(rows="(SELECT id, name, price FROM $t)")
+        self.assertEqual((self.state()["copy"], self.status()["warnings"]), (copy, []))
+        self.assertTrue(self.daemon.said(f'secret_left_out mapping={self.name} column="api_token"'))
+
+        self.sql("ALTER TABLE $t RENAME name TO name_hash")
+        self.assert_equal(rows="(SELECT id, price FROM $t)")
+        self.assertIn('no longer copies the column "name_hash"', pair.eventually("status warns", lambda: self.status()["warnings"])[0])
+        self.sql("ALTER TABLE $t RENAME name_hash TO title")
+        self.assert_equal()
+        pair.eventually("the warning ends", lambda: not self.status()["warnings"])
+
 
 if __name__ == "__main__":
     served.main()

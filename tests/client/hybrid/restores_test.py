@@ -144,7 +144,7 @@ class Restores(seeded.Case):
         self.begin("shared", "protect = true\n")
         self.sql("CREATE TABLE shard (LIKE @ INCLUDING ALL); INSERT INTO shard VALUES (7, 'other')")
         self.world.daemon("shard", '[[mapping]]\nname = "shard"\nfrom = "shard"\ninto = "shared"\nkey = { id = "{id}" }\n'
-                                   "protect = true\n").start()
+                                   "protect = true\nshared_table = true\n").start()
         pair.eventually("the other pair's row arrives", lambda: self.item(7))
         self.daemon.do("verify", "--repair")
         self.assert_rows_and({"id": 7, "title": "other"})

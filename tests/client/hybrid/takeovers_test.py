@@ -1,6 +1,7 @@
 """A takeover applies a newer edit of the mapping file, but never an older one or another service's file."""
 
 import contextlib
+import json
 import subprocess
 
 import fresh_reads
@@ -54,6 +55,11 @@ class Case(fresh_reads.Case):
         self.await_health(daemon, 503, "is outdated")
         self.assertIn(f"{daemon.config} is outdated", " ".join(self.status()["warnings"]))
 
+    def assert_commands_refuse(self, daemon: pair.Daemon, words: str) -> None:
+        for command in ("check", "status"):
+            done = daemon.run(command)
+            self.assertEqual((done.returncode, words in done.stdout), (1, True), done)
+
     def as_of_an_earlier_release(self):
         self.fastpath("item", "delete", "fastpath_pair", "--key", '"$t/definition"')
 
@@ -103,10 +109,62 @@ class Files(Case):
         billing = self.place("billing", fresh_reads.mapping("$t_bills"))
         billing.start()
         self.stays_out(billing)
-        sharing = self.world.daemon("sharing", self.named(fresh_reads.mapping("$t_bills", 'into = "$t"')))
+        sharing = self.world.daemon("sharing", self.named(fresh_reads.mapping("$t_bills", 'into = "$t"\nshared_table = true')))
         sharing.start()
         self.assertEqual(sharing.process.wait(pair.PATIENCE_S), 1)
         self.assertTrue(sharing.said("has drafts of the pair"))
+
+    def test_commands_refuse_a_file_that_stays_out(self) -> None:
+        self.goods()
+        self.goods(table="$t_bills")
+        first, second = self.lead(self.place("a", PLAIN)), self.stand_by(self.place("b", PLAIN))
+        second.end()
+        self.change(first, PLAIN, FRESH)
+        first.do("check")
+        self.serves(first)
+        self.assert_commands_refuse(second, "the pair has newer mappings")
+        self.assert_commands_refuse(self.place("billing", fresh_reads.mapping("$t_bills")), "needs another `slot`")
+        self.change(second, PLAIN, FRESH)
+        second.do("check")
+        pair.eventually("status passes", lambda: second.run("status").returncode == 0)
+
+    def test_status_shows_no_former_daemon(self) -> None:
+        self.goods()
+        first = self.lead(self.place("a", PLAIN))
+        pair.eventually("it reports", lambda: self.status()["healthy"])
+        first.kill()
+        self.fastpath("item", "put", "fastpath_pair", json.dumps({"key": "$t/lease", "holder": "the next"}))
+        status = self.status()
+        self.assertEqual((status["active"], status["healthy"], status["health"]), ("the next", False, "has not reported its state"))
+
+    def test_a_second_pair_of_a_plain_table(self) -> None:
+        self.goods()
+        self.sql("CREATE TABLE $t_bills (LIKE $t INCLUDING ALL); INSERT INTO $t_bills VALUES (7, 'bill', 7)")
+        shop = self.lead(self.place("shop", PLAIN))
+        into, words = 'into = "$t"', f"can overwrite the items of the pair {self.name} "
+        same_name = fresh_reads.mapping("$t", "shared_table = true", 'from = "$t_bills"')
+        for mappings in (same_name, fresh_reads.mapping("$t_bills", into)):
+            billing = self.world.daemon("billing", self.named(mappings))
+            self.assertIn(words, billing.run("check").stdout)
+            billing.start()
+            self.assertEqual(billing.process.wait(pair.PATIENCE_S), 1)
+        self.assertEqual(billing.count(words), 2)
+        self.assertEqual(self.sql("SELECT count(*) FROM pg_replication_slots WHERE slot_name = 'billing'"), "0")
+
+        self.change(billing, into, 'into = "$t_own"')
+        billing.start()
+        pair.eventually("it fills its own table", lambda: billing.said("mapping_live"))
+        self.change(billing, 'into = "$t_own"', into)
+        pair.eventually("its mapping stops", lambda: billing.said("cause=target"))
+        self.assertEqual(len(self.world.fastpath.items(self.name)), 5)
+        self.change(billing, into, into + "\nshared_table = true")
+        pair.eventually("the shard's row arrives", lambda: len(self.world.fastpath.items(self.name)) == 6)
+
+        shop.end()
+        self.lead(shop)  # A pair that shares its table already keeps starting.
+        pair.eventually("status warns", lambda: "items of the pair billing" in " ".join(self.status()["warnings"]))
+        self.change(shop, "key = ", "shared_table = true\nkey = ")
+        self.assertEqual(self.status()["warnings"], [])
 
     def test_rollouts_and_rollbacks(self):
         self.goods()
@@ -158,7 +216,7 @@ class Databases(Case):
         shop, other = self.lead(self.place("shop", FRESH)), self.another_server()
         other.run(f"CREATE TABLE {self.name} ({served.GOODS})")
         billing = self.place("billing", FRESH, ports=[other.port])
-        self.assert_foreign(billing, "check", "mode $t fastpath", "verify --repair", "backfill $t")
+        self.assert_foreign(billing, "check", "status", "mode $t fastpath", "verify --repair", "backfill $t")
         shop.end()
         self.change(shop, f"port={self.server.port}", f"port={other.port}")  # Another container with the same name and path.
         self.assert_foreign(shop, "check")
