@@ -176,6 +176,7 @@ class Mappings {
     std::string open_run = {};  // The copy for which `open_copy` got its number.
     Position truncated = {};    // This stream's latest TRUNCATE.
 
+    ProofPtr suspended_by = nullptr;  // The record's gap covers it, but its fingerprint is older.
     std::optional<CleanLook> clean_look = {};  // The stream has not reached it yet.
     uint32_t known_before = 0;  // The seeder has had the new rows of all earlier transactions.
 

@@ -16,6 +16,7 @@ Blindness Mappings::BlindnessOf(const Entry& entry) {
   const MappingRecord& record = entry.record;
   if (!entry.mapping.EndsDrafts()) return Blindness::kNone;
   if (record.generation != generation_ || record.space != entry.space) return Blindness::kAllRows;
+  if (record.gap.end != 0 && entry.suspended_by == entry.found.proof) return Blindness::kNone;
   const Blindness found = BlindnessSince(
       record.fingerprint, entry.proof(),
       [this](const Family::Member& partition) { return survey_.IsEmpty(partition); });

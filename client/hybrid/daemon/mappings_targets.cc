@@ -166,6 +166,7 @@ absl::Status Mappings::Suspend(Entry& entry, const std::string& why, Blindness b
     MappingRecord record = entry.record;
     OpenGap(entry, blindness, record);
     if (absl::Status status = Copy(entry, std::move(record), why); !status.ok()) return status;
+    entry.suspended_by = entry.found.proof;
   }
   entry.suspended = entry.skipped = true;
   return absl::OkStatus();

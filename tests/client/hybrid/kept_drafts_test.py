@@ -161,9 +161,9 @@ class Repairs(Case):
     def test_a_second_gap_doubts_the_saves_of_the_first_repair(self) -> None:
         self.begin("twice", RULES, rows=2)
         with self.no_new_slots():
-            for key in (1, 2):
+            for key, migration in ((1, ""), (2, "ALTER TABLE @ ADD a int;")):  # The second repair waits for its table in Fastpath.
                 with self.until_a_repair_begins():
-                    self.sql(HIDE.format(REUSE.format(1)))
+                    self.sql(HIDE.format(REUSE.format(1) + migration))
                 self.overwrite_saves(key)
         self.assertEqual(self.notes(), {1: "new", 2: "saved"})
 
