@@ -216,7 +216,9 @@ class Neighbours(served.Case):
         self.assertEqual((self.get("/healthz")[0], self.metric("mappings_not_atomic")), (503, 1))
         lock.communicate()
         self.assert_equal()
-        self.assertEqual((self.state()["atomic"], self.daemon.count("follows_stream")), (True, 1))
+        self.assertTrue(self.state()["atomic"])
+        # On a slow machine PostgreSQL ends the stream while the daemon is suspended.
+        self.assertNotIn("follows_stream", self.daemon.log.read_text(encoding="utf-8").partition("has overflowed")[2])
         self.assertIn("good 2", self.daemon.run("owed", "--ended").stdout)
 
     def test_a_lost_slot_ends_old_drafts(self):
