@@ -69,6 +69,7 @@ class Daemon {
   absl::Status OnBroken(const absl::Status& status);
 
   DaemonOptions options_;  // Only Run's thread uses its `config`.
+  const std::string name_;
   const std::stop_token stop_;
   const PostgresOptions postgres_;
   Counters counters_;

@@ -1,4 +1,6 @@
 // Prepares the mappings' tables in Fastpath. Only its own mappings wait for a table.
+#include <spdlog/spdlog.h>
+
 #include <algorithm>
 #include <chrono>
 #include <set>
@@ -8,17 +10,64 @@
 #include "client/hybrid/daemon/mappings.h"
 #include "client/hybrid/mapping/owners.h"
 #include "client/hybrid/postgres/texts.h"
+#include "client/hybrid/projector/targets.h"
 
 namespace fastpath::hybrid {
 namespace {
 
 constexpr std::chrono::seconds kRetryTargetEvery{10};
 constexpr std::chrono::milliseconds kRetryUnreadyEvery{500};
+constexpr std::chrono::seconds kResumeDraftsLimit{3};
 // A look waits so long for its tables. A new pair delays no running mapping, and has to know
 // whether any can run.
 constexpr std::chrono::milliseconds kLookAwaitsTables{100};
 
 }  // namespace
+
+absl::Status Mappings::ReadOtherPairs(bool new_pair) {
+  absl::StatusOr<SharedTables> read = SharedTables::Read(records_);
+  if (!read.ok()) return read.status();
+  shared_ = *std::move(read);
+  const absl::StatusOr<Names> warnings = shared_.Warnings(client_, config_.mappings);
+  for (const std::string& warning : warnings.value_or(Names()))
+    spdlog::warn("table_is_shared reason=\"{}\"", warning);
+  absl::Status status;
+  for (const Entry& entry : entries_) {
+    if (new_pair) status.Update(shared_.CheckNewcomer(entry.mapping));
+  }
+  return status;
+}
+
+absl::Status Mappings::CheckOtherPairs(const std::vector<Entry*>& entries) {
+  const auto check = [&] {
+    absl::Status status;
+    for (const Entry* const entry : entries) status.Update(shared_.CheckNewcomer(entry->mapping));
+    return status;
+  };
+  if (check().ok()) return absl::OkStatus();
+  // The other pair may have left since.
+  if (absl::StatusOr<SharedTables> read = SharedTables::Read(records_); read.ok())
+    shared_ = *std::move(read);
+  return check();
+}
+
+// After a `drop`, a new slot may wait long for open transactions, and saves must be owed meanwhile.
+// PrepareTargets repeats and reports a change that fails here.
+void Mappings::ResumeDrafts() {
+  if (!HasDrafts(config_.mappings)) return;
+  const auto tables = client_.ListTables().Wait();
+  if (!tables.ok()) return;
+  const MayChange current = [this](const api::Table&) { return CheckModes(); };
+  for (const api::Table& table : *tables) {
+    const auto entry = std::ranges::find_if(entries_, [&](const Entry& each) {
+      return each.mapping.into == table.name() && each.record.space == table.space();
+    });
+    if (entry == entries_.end()) continue;
+    const absl::Status status =
+        ResumeWriteBehind(client_, table, entry->mapping, current, kResumeDraftsLimit);
+    if (!status.ok() && !absl::IsFailedPrecondition(status)) return;
+  }
+}
 
 // Adds the other mappings of their tables in Fastpath to `changed`, since they share a problem.
 absl::Status Mappings::PrepareTargets(std::vector<Entry*>& changed) {
@@ -78,6 +127,7 @@ absl::Status Mappings::PrepareTable(const std::string& table, const std::vector<
   absl::Status status = recoverable_.Check(table, known);
   for (Entry* const entry : entries) entry->awaits_restore = !status.ok();
   if (status.ok()) status = CheckOwners(rules);
+  if (status.ok()) status = CheckOtherPairs(entries);
   if (status.ok()) status = NoteRestored(table, known);
   if (status.ok()) status = preparations_.Prepare(mappings, known, until);
   if (!absl::IsFailedPrecondition(status) && !absl::IsUnavailable(status)) return status;
@@ -111,11 +161,12 @@ bool Mappings::EnforcesModes() {
 }
 
 // The stream may skip changes while the saved record needs a copy that has no snapshot yet.
-absl::Status Mappings::Suspend(Entry& entry, const std::string& why, bool blind) {
+absl::Status Mappings::Suspend(Entry& entry, const std::string& why, Blindness blindness) {
   if (!entry.skipped && !why.empty() && entry.record.state != MappingRecord::State::kStopped) {
     MappingRecord record = entry.record;
-    record.doubts_drafts |= blind;
+    OpenGap(entry, blindness, record);
     if (absl::Status status = Copy(entry, std::move(record), why); !status.ok()) return status;
+    entry.suspended_by = entry.found.proof;
   }
   entry.suspended = entry.skipped = true;
   return absl::OkStatus();

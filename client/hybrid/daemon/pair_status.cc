@@ -1,6 +1,7 @@
 #include "client/hybrid/daemon/pair_status.h"
 
 #include <algorithm>
+#include <chrono>
 #include <map>
 #include <utility>
 
@@ -10,15 +11,19 @@
 #include "client/hybrid/postgres/times.h"
 #include "client/hybrid/projector/health.h"
 #include "client/hybrid/projector/notes.h"
+#include "client/hybrid/setup/admission.h"
+#include "client/hybrid/setup/shared_tables.h"
 #include "client/hybrid/state/definition.h"
 #include "client/hybrid/state/mode.h"
 #include "client/hybrid/state/replaced_drafts.h"
+#include "client/hybrid/workers/worker.h"
 #include "partition/model/json.h"
 
 namespace fastpath::hybrid {
 namespace {
 
 constexpr int64_t kBulletinAgeLimitS = 20;
+constexpr std::chrono::seconds kNextBulletinLimit{1};
 
 std::string StateOf(const std::optional<MappingRecord>& record) {
   if (!record) return "new";
@@ -49,11 +54,24 @@ absl::Status ReadDaemon(client::Client& client, Records& records, PairStatus& st
   absl::StatusOr<std::optional<Bulletin>> read = ReadBulletin(client, status.pair);
   if (!read.ok()) return read.status();
   Bulletin& bulletin = status.bulletin = read->value_or(Bulletin());
+  const bool former = !bulletin.daemon.empty() && bulletin.daemon != status.active;
+  if (former && !status.active.empty()) bulletin = {};
   if (status.active.empty() || NowS() - bulletin.at_s > kBulletinAgeLimitS) {
     bulletin.following = false;
     bulletin.health = status.active.empty() ? "no daemon is active" : "has not reported its state";
   }
   return absl::OkStatus();
+}
+
+// A daemon that has just taken over may follow already, and say so only in its next bulletin.
+absl::Status AwaitDaemon(client::Client& client, Records& records, PairStatus& status) {
+  const auto until = std::chrono::steady_clock::now() + kNextBulletinLimit;
+  for (;; SleepFor(kSlice)) {
+    if (absl::Status read = ReadDaemon(client, records, status); !read.ok()) return read;
+    if (status.active.empty() || status.bulletin.following ||
+        std::chrono::steady_clock::now() >= until)
+      return absl::OkStatus();
+  }
 }
 
 // These do not depend on an active daemon.
@@ -69,6 +87,18 @@ absl::Status AddSavedWarnings(Records& records, std::vector<std::string>& warnin
         "drafts"));
   }
   return replaced.status();
+}
+
+absl::Status AddFileWarnings(Records& records, const PairConfig& config, const std::string& file,
+                             std::vector<std::string>& warnings) {
+  const absl::StatusOr<std::string> why = Admission(records, config, file).WhyKeptOut();
+  if (!why.ok()) return why.status();
+  if (!why->empty()) warnings.push_back(*why);
+  const absl::StatusOr<SharedTables> shared = SharedTables::Read(records);
+  if (!shared.ok()) return shared.status();
+  const auto clashes = shared->Warnings(records.client(), config.mappings);
+  if (clashes.ok()) warnings.insert(warnings.end(), clashes->begin(), clashes->end());
+  return clashes.status();
 }
 
 // PostgreSQL has no useful estimate for a table that was never analysed.
@@ -127,11 +157,15 @@ bool PairStatus::healthy() const {
          });
 }
 
-absl::StatusOr<PairStatus> ReadPairStatus(client::Client& client, const PairConfig& config) {
+absl::StatusOr<PairStatus> ReadPairStatus(client::Client& client, const PairConfig& config,
+                                          const std::string& file) {
   Records records(client, config.postgres.slot);
   PairStatus status{records.pair()};
-  if (absl::Status read = ReadDaemon(client, records, status); !read.ok()) return read;
+  if (absl::Status read = AwaitDaemon(client, records, status); !read.ok()) return read;
   if (absl::Status read = AddSavedWarnings(records, status.bulletin.warnings); !read.ok())
+    return read;
+  if (absl::Status read = AddFileWarnings(records, config, file, status.bulletin.warnings);
+      !read.ok())
     return read;
   const absl::StatusOr<Modes> modes = ReadModes(client, status.pair);
   if (!modes.ok()) return modes.status();

@@ -10,7 +10,8 @@
 //                           space: N, labels: L of S, led: L of S, reason: S, whole: BOOL,
 //                           verified: N, differences: N, drifted: BOOL, facts: L of S,
 //                           tolerated: L of S, cause: S, repair: S, prefixes: L of S,
-//                           retired: L of S, seeded: L of S, doubts_drafts: BOOL, secrets: L of S}
+//                           retired: L of S, seeded: L of S, doubts_drafts: BOOL, secrets: L of S,
+//                           gap_first: N, gap_end: N, gap_snapshot: S}
 //   PAIR/aside/NAME/ROW    {mapping: S, row: S, position: B, reason: S, partition: N}
 //   PAIR/status            bulletin.h
 //   PAIR/verify/NAME       verify/round.h
@@ -39,6 +40,7 @@
 #include "absl/status/statusor.h"
 #include "client/client.h"
 #include "client/hybrid/postgres/position.h"
+#include "client/hybrid/state/gap.h"
 #include "partition/model/project.h"
 
 namespace fastpath::hybrid {
@@ -118,7 +120,8 @@ struct MappingRecord {
   // there.
   std::vector<std::string> seeded;
   bool doubts_drafts = false;  // The copy seeds those anew, since a key may have another row now.
-  std::vector<std::string> secrets;  // Copied columns that came later, and are named like secrets.
+  StreamGap gap;               // Only with `doubts_drafts`.
+  std::vector<std::string> secrets;  // Columns that came to look like secrets, and need a warning.
   // Fastpath has every row up to the stream's position.
   bool whole = false;
   // The latest verification since the copy: its Unix time, and the differences that remained.
@@ -136,6 +139,15 @@ struct Aside {
   // The hash of its item's partition key. Nothing: it has no valid key, or the note is from a
   // daemon that kept none.
   std::optional<uint64_t> partition = {};
+};
+
+// A mapping of any pair that has begun to write a table, and has not left its file.
+struct TableWriter {
+  std::string pair;
+  std::string mapping;
+  uint32_t space = 0;
+  std::vector<std::string> prefixes;  // As MappingRecord's.
+  bool stopped = false;
 };
 
 class Records {
@@ -170,6 +182,7 @@ class Records {
       const std::vector<std::string>& names);
   // Returns the names of the mappings that are not stopped.
   absl::StatusOr<std::vector<std::string>> ListFollowed();
+  absl::StatusOr<std::vector<TableWriter>> ListWriters();
   // Returns another pair with a running mapping into the table of this space, or "".
   absl::StatusOr<std::string> OtherPairOf(uint32_t space);
   // Begins a copy and replaces the old record.
