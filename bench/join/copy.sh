@@ -29,15 +29,7 @@ sql "CREATE TABLE notes AS SELECT n::bigint AS id, md5(n::text) AS body FROM gen
      ALTER TABLE notes ADD PRIMARY KEY (id); ANALYZE notes"
 start_fastpath
 write_mapping
-cat >>"$data/pair.toml" <<'END'
-
-[[mapping]]
-name = "notes"
-from = "public.notes"
-key = { id = "{id}" }
-protect = true
-fresh = true
-END
+add_mapping notes 'fresh = true'
 say "copying $rows rows" >&2
 orders=$rows resume_projection
 for ((round = 1; round <= rounds; round++)); do

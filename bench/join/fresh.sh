@@ -7,23 +7,9 @@ notes=2000
 offered_reads=2000 # A second. This is more than the daemon's limit of rounds.
 
 add_fresh_mappings() {
-  cat >>"$data/pair.toml" <<'END'
-protect = true
-fresh = true
-
-[[mapping]]
-name = "notes"
-from = "public.notes"
-key = { id = "{id}" }
-protect = true
-fresh = true
-
-[[mapping]]
-name = "plain_notes"
-from = "public.plain_notes"
-key = { id = "{id}" }
-protect = true
-END
+  printf '%s = true\n' protect fresh >>"$data/pair.toml"
+  add_mapping notes 'fresh = true'
+  add_mapping plain_notes
 }
 
 # The daemon reads the catalogue for each /wait, until such looks have taken it a second. So the first second

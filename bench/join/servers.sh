@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2154
-# The servers and the load of the parts `page` and `fresh` of bench/hybrid.
+# The servers and the load of the parts `page`, `fresh` and `copy` of bench/hybrid.
 # All sides read the same rows of one PostgreSQL. Servers that a side does not need are paused.
 
 # shellcheck source=bench/peers/stores.sh
@@ -40,6 +40,19 @@ listen = "$pair_address"
 name = "pages"
 key = { id = "{id}" }
 query = """$query"""
+END
+}
+
+# add_mapping TABLE [RULE]: adds the mapping of a table whose key is `id`.
+add_mapping() {
+  cat >>"$data/pair.toml" <<END
+
+[[mapping]]
+name = "$1"
+from = "public.$1"
+key = { id = "{id}" }
+protect = true
+${2:-}
 END
 }
 
