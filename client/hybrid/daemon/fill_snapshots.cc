@@ -10,7 +10,6 @@
 #include "client/hybrid/join/source.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/projector/fetch_rows.h"
-#include "client/hybrid/projector/snapshot.h"
 #include "client/hybrid/workers/stop.h"
 
 namespace fastpath::hybrid {
@@ -96,7 +95,16 @@ void FillSnapshots::Watch(const std::stop_token& stop) {
       if (asked_.LastAsked(copy->mapping().into) > now - AskedKeys::kPatience)
         projector_.KeepQueueShort(copy->mapping().name);
     }
+    if (ended != nullptr) Resume(*ended, copies);
   } while (SleepFor(kWatchCopiesEvery, stop));
+}
+
+// After a failure, the copies wait for the next slot.
+void FillSnapshots::Resume(const FillSnapshot& ended, Copies copies) {
+  std::erase_if(copies,
+                [&](const OpenCopyPtr& copy) { return !ended.parts.contains(copy->number); });
+  if (copies.empty() || ended.spoiled.stop_requested()) return;
+  ReadIn(ended.kept, copies).IgnoreError();
 }
 
 // The sweep would take over the deletions of an older snapshot, and its floor refuse the rows.
@@ -110,8 +118,8 @@ FillSnapshots::Copies FillSnapshots::CopiesIfDue() {
   for (const auto& [asked, copy] : latest_first) {
     if (copies.size() == kFillSnapshotMappings) break;
     copies.push_back(copy);
-    due |= !ServesLocked(copy->number) || copy->sweep > current_->position ||
-           Clock::now() - current_->made > kFillSnapshotLife;
+    due |= !ServesLocked(copy->number) || copy->sweep > current_->kept->position ||
+           Clock::now() - current_->kept->made > kFillSnapshotLife;
   }
   return due ? copies : Copies();
 }
@@ -129,13 +137,21 @@ void FillSnapshots::Renew(const std::stop_token& stop) {
   }
 }
 
-// After an error, the snapshot may still serve some of the copies.
 absl::Status FillSnapshots::Open(const Copies& copies) {
   absl::StatusOr<SlotSnapshot> slot = OpenSlotSnapshot(options_.postgres, patience_.limit());
   patience_.Note(slot.status());
   if (!slot.ok()) return slot.status();
-  auto snapshot = std::make_shared<FillSnapshot>(options_.postgres, std::move(slot->postgres),
-                                                 Position{options_.generation, slot->position, 0});
+  const absl::StatusOr<std::string> name = ExportSnapshot(slot->postgres);
+  if (!name.ok()) return name.status();
+  return ReadIn(std::make_shared<KeptSnapshot>(options_, *std::move(slot), *name), copies);
+}
+
+// After an error, the snapshot may still serve some of the copies.
+absl::Status FillSnapshots::ReadIn(const std::shared_ptr<const KeptSnapshot>& kept,
+                                   const Copies& copies) {
+  absl::StatusOr<Postgres> reader = JoinSnapshot(options_.postgres, kept->name);
+  if (!reader.ok()) return reader.status();
+  auto snapshot = std::make_shared<FillSnapshot>(options_.postgres, *std::move(reader), kept);
   absl::Status status;
   Copies locked;
   for (const OpenCopyPtr& copy : copies) {
@@ -145,12 +161,12 @@ absl::Status FillSnapshots::Open(const Copies& copies) {
   }
   if (!locked.empty()) status.Update(AddParts(*snapshot, locked));
   if (snapshot->parts.empty()) return status;
-  absl::Status ready = records_.NoteSnapshot(snapshot->position);
+  absl::Status ready = records_.NoteSnapshot(kept->position);
   if (ready.ok()) ready = ReadInOrder(snapshot->postgres);
   if (ready.ok()) ready = PrepareToFetch(snapshot->postgres, kFillStatementLimit);
   if (!ready.ok()) return ready;
   std::lock_guard lock(mutex_);
-  current_.swap(snapshot);
+  if (current_ == nullptr || current_->kept->made < kept->made) current_.swap(snapshot);
   changed_.notify_all();
   return status;
 }
@@ -165,7 +181,7 @@ absl::Status FillSnapshots::AddParts(FillSnapshot& snapshot, const Copies& locke
   if (!status.ok()) return status;
   for (const OpenCopyPtr& copy : mappings_.OpenCopies()) {
     if (std::ranges::count(locked, copy->number, &OpenCopy::number) > 0 &&
-        copy->since <= snapshot.position &&
+        copy->since <= snapshot.kept->position &&
         copy->proof->catalogue == PartOf(*seen, copy->mapping())) {
       status.Update(AddPart(snapshot, copy));
     }
@@ -176,10 +192,10 @@ absl::Status FillSnapshots::AddParts(FillSnapshot& snapshot, const Copies& locke
 absl::Status FillSnapshots::AddPart(FillSnapshot& snapshot, const OpenCopyPtr& copy) {
   const Mapping& mapping = copy->mapping();
   // A transaction that has to appear as a whole may have changed other mappings too.
-  while (
-      !options_.waiting->HasServed(mapping.atomic ? "" : mapping.name, snapshot.position.commit)) {
+  while (!options_.waiting->HasServed(mapping.atomic ? "" : mapping.name,
+                                      snapshot.kept->position.commit)) {
     if (!SleepFor(kFillStreamPause, stop_.get_token())) return StoppedError();
-    if (Clock::now() - snapshot.made > kFillStreamPatience)
+    if (Clock::now() - snapshot.kept->made > kFillStreamPatience)
       return absl::UnavailableError("the stream has not reached the snapshot for " + mapping.name);
   }
   const absl::StatusOr<bool> indexed = HasPartitionIndex(snapshot.postgres, *copy->binding);
@@ -189,7 +205,7 @@ absl::Status FillSnapshots::AddPart(FillSnapshot& snapshot, const OpenCopyPtr& c
     absl::Status status = ShutOutOlderRows(records_.client(), projector_, mapping, copy->since);
     if (!status.ok()) return status;
     absl::StatusOr<SweepOfItems> sweep = PrepareSweepOfItems(
-        records_, projector_, {copy->binding, snapshot.position, copy->prefixes}, counters_);
+        records_, projector_, {copy->binding, snapshot.kept->position, copy->prefixes}, counters_);
     if (!sweep.ok()) return sweep.status();
     part.sweep = *std::move(sweep);
   }

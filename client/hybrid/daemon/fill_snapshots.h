@@ -2,6 +2,9 @@
 // comes from a temporary slot, locks its tables, and gives way to migrations. Its successor is
 // ready before it ends.
 //
+// A new slot would wait for the migration's commit. So a second connection, which locks no table,
+// keeps the snapshot, and the other tables are read in it again.
+//
 // Threads: any; it has two of its own. Ownership: all references outlive it.
 #pragma once
 
@@ -18,9 +21,24 @@
 #include "client/hybrid/daemon/asked_keys.h"
 #include "client/hybrid/daemon/backfill.h"
 #include "client/hybrid/postgres/give_way.h"
+#include "client/hybrid/projector/snapshot.h"
 #include "client/hybrid/projector/sweep.h"
 
 namespace fastpath::hybrid {
+
+struct KeptSnapshot {
+  KeptSnapshot(const BackfillOptions& options, SlotSnapshot slot, std::string exported)
+      : postgres(std::move(slot.postgres)),
+        give_way(options.postgres, postgres),
+        name(std::move(exported)),
+        position{options.generation, slot.position, 0} {}
+
+  const Postgres postgres;
+  const GiveWay give_way;  // CREATE INDEX CONCURRENTLY waits for it.
+  const std::string name;
+  const Position position;
+  const std::chrono::steady_clock::time_point made = std::chrono::steady_clock::now();
+};
 
 struct FillSnapshot {
   // The stream has passed the snapshot for this mapping.
@@ -30,13 +48,13 @@ struct FillSnapshot {
     SweepOfItems sweep = nullptr;  // Null: the table has no items of former rows.
   };
 
-  FillSnapshot(const PostgresOptions& options, Postgres connection, const Position& at)
-      : postgres(std::move(connection)), give_way(options, postgres), position(at) {}
+  FillSnapshot(const PostgresOptions& options, Postgres connection,
+               std::shared_ptr<const KeptSnapshot> in)
+      : postgres(std::move(connection)), give_way(options, postgres), kept(std::move(in)) {}
 
   Postgres postgres;
   const GiveWay give_way;
-  const Position position;
-  const std::chrono::steady_clock::time_point made = std::chrono::steady_clock::now();
+  const std::shared_ptr<const KeptSnapshot> kept;
   std::map<uint64_t, Part> parts;  // By the copy's number.
   std::stop_source spoiled;        // A stop asks for another snapshot.
 };
@@ -62,6 +80,8 @@ class FillSnapshots {
   bool ServesLocked(uint64_t copy) const;
   Copies CopiesIfDue();
   absl::Status Open(const Copies& copies);
+  void Resume(const FillSnapshot& ended, Copies copies);
+  absl::Status ReadIn(const std::shared_ptr<const KeptSnapshot>& kept, const Copies& copies);
   absl::Status AddParts(FillSnapshot& snapshot, const Copies& locked);
   absl::Status AddPart(FillSnapshot& snapshot, const OpenCopyPtr& copy);
 

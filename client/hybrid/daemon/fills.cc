@@ -16,7 +16,7 @@ constexpr uint64_t kFillRowsPerSecond = 2000;
 constexpr std::chrono::milliseconds kFillBurst{500};
 constexpr size_t kFillWritesLimit = 2000;  // Above it, no further batch begins.
 constexpr char kAbsenceUnsure[] =
-    "with seed_drafts, only the end of the repair proves a row absent";
+    "with seed_drafts, no row counts as absent until a scan of the table has ended";
 
 // Returns the keys of the partition's items. OutOfRange: there are too many.
 absl::StatusOr<std::vector<client::Key>> KeysInPartition(client::Client& client,
@@ -87,6 +87,7 @@ Fills::Fills(const BackfillOptions& options, Mappings& mappings, Projector& proj
       counters_(counters),
       asked_(asked),
       snapshots_(options, mappings, projector, records, counters, asked),
+      floors_(records, projector, counters),
       throttle_(kFillRowsPerSecond, kFillBurst),
       worker_([this](const std::stop_token& stop) { Run(stop); }) {}
 
@@ -115,6 +116,7 @@ absl::Status Fills::Fill(const Batch& batch, const std::stop_token& stop) {
   counters_.fetched += batch.keys.size();
   absl::StatusOr<FetchedRows> fetched =
       FetchRows(snapshot.postgres, part.copy->binding, batch.keys);
+  if (!fetched.ok() && snapshot.give_way.gave_way()) return Fill(batch, stop);
   if (!fetched.ok()) {
     snapshot.spoiled.request_stop();
     spdlog::info("fill_snapshot_ended reason=\"{}\"", Words(fetched.status()));
@@ -147,7 +149,7 @@ absl::StatusOr<std::vector<client::Projection>> Fills::FindDeletions(const FillS
     }
   }
   if (absent.empty() || part.sweep == nullptr) return std::vector<client::Projection>();
-  const bool unguarded = part.copy->binding->mapping.mapping().Seeds();
+  const bool unguarded = part.copy->mapping().Seeds() && !floors_.Ask(part.copy);
   if (batch.partition && unguarded) return absl::FailedPreconditionError(kAbsenceUnsure);
   if (batch.partition) {
     auto all = KeysInPartition(client_, part.copy->table, absent.front().partition);
@@ -179,7 +181,7 @@ void Fills::Write(const FillSnapshot& snapshot, const Batch& batch, FetchedRows 
     writes->EndOne(end);
   };
   const OpenCopy& copy = *snapshot.parts.at(batch.copy->number).copy;
-  const CopyRows rows{projector_, copy.binding, snapshot.position, {}, done, copy.cause};
+  const CopyRows rows{projector_, copy.binding, snapshot.kept->position, {}, done, copy.cause};
   for (Row& row : fetched.rows) {
     if (!rows.SubmitNow(std::move(row)).ok()) done(Projector::End::kTooOld);
   }

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "client/hybrid/daemon/asked_keys.h"
+#include "client/hybrid/daemon/early_floors.h"
 #include "client/hybrid/daemon/fill_snapshots.h"
 #include "client/hybrid/projector/fetch_rows.h"
 
@@ -40,6 +41,7 @@ class Fills {
   Counters& counters_;
   AskedKeys& asked_;
   FillSnapshots snapshots_;
+  EarlyFloors floors_;
   Throttle throttle_;
   const std::shared_ptr<std::atomic<size_t>> writing_ = std::make_shared<std::atomic<size_t>>(0);
   Worker worker_;

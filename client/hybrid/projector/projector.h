@@ -107,8 +107,10 @@ class Projector {
   bool HasDropped(const std::string& mapping);
   void BeginCopy(const std::string& mapping);
 
-  // Rows from before this position end as kTooOld from now on. Requires that the stream is past it.
+  // Rows and deletions from before this position end as kTooOld from now on. Deletions at the
+  // lowest position pass, since they only end drafts. Requires that the stream is past it.
   void RefuseSnapshotsBefore(const std::string& mapping, const Position& position);
+  bool RefusesSnapshot(const std::string& mapping, const Position& position);
   // Readers wait for the mapping's writes. So for a few seconds, WaitForRoom leaves a copy few open
   // rows that could be ahead of them.
   void KeepQueueShort(const std::string& mapping);

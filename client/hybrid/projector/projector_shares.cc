@@ -15,7 +15,7 @@ namespace {
 constexpr size_t kWeightBytes = 16u << 10;
 constexpr size_t kWideWindow = 2048;
 constexpr size_t kNarrowWindow = 128;
-constexpr size_t kShortQueue = 256;
+constexpr size_t kShortQueue = 64;
 constexpr size_t kLeastWindow = 32;
 constexpr size_t kAllWindows = 3072;  // Below the client's limit of operations in flight.
 constexpr std::chrono::seconds kHurryFor{1};
@@ -130,7 +130,13 @@ void Projector::BeginCopy(const std::string& mapping) {
 
 void Projector::RefuseSnapshotsBefore(const std::string& mapping, const Position& position) {
   std::lock_guard lock(mutex_);
-  ShareLocked(mapping)->oldest_snapshot = position.Encode();
+  std::string& oldest = ShareLocked(mapping)->oldest_snapshot;
+  oldest = std::max(oldest, position.Encode());
+}
+
+bool Projector::RefusesSnapshot(const std::string& mapping, const Position& position) {
+  std::lock_guard lock(mutex_);
+  return position.Encode() < ShareLocked(mapping)->oldest_snapshot;
 }
 
 // ------------------------------------------------------- the state of a mapping
@@ -212,8 +218,8 @@ void Projector::Submit(std::vector<Change> changes, Done done) {
       if (first.row.source != busy_) other_busy_until_ = busy_until_;
       busy_ = first.row.source;
       busy_until_ = Clock::now() + kBusyFor;
-    } else if (!first.row.gone &&
-               first.row.position < ShareLocked(first.row.source)->oldest_snapshot) {
+    } else if (first.row.position < ShareLocked(first.row.source)->oldest_snapshot &&
+               !(first.row.gone && first.row.position == Position{}.Encode())) {
       lock.unlock();
       return done(End::kTooOld);
     }

@@ -25,16 +25,30 @@ absl::StatusOr<SlotSnapshot> OpenSlotSnapshot(const PostgresOptions& options,
   const absl::StatusOr<MadeSlot> slot =
       MakeSlot(options, *replication, name, SlotKind::kSnapshot, limit);
   if (!slot.ok()) return slot.status();
-  absl::StatusOr<Postgres> postgres = Postgres::Connect(options);
+  absl::StatusOr<Postgres> postgres = JoinSnapshot(options, slot->snapshot);
   if (!postgres.ok()) return postgres.status();
-  absl::StatusOr<Rows> done = postgres->Query(
-      absl::StrCat("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SET TRANSACTION SNAPSHOT ",
-                   postgres->Quote(slot->snapshot)),
-      "begin a snapshot");
-  if (done.ok())
-    done = replication->Query("DROP_REPLICATION_SLOT " + name, "end a snapshot's slot");
+  const absl::StatusOr<Rows> done =
+      replication->Query("DROP_REPLICATION_SLOT " + name, "end a snapshot's slot");
   if (!done.ok()) return done.status();
   return SlotSnapshot{*std::move(postgres), slot->position};
+}
+
+absl::StatusOr<std::string> ExportSnapshot(Postgres& postgres) {
+  const absl::StatusOr<Rows> name =
+      postgres.Query("SELECT pg_catalog.pg_export_snapshot()", "share a snapshot");
+  if (!name.ok()) return name.status();
+  return std::string(name->text(0, 0));
+}
+
+absl::StatusOr<Postgres> JoinSnapshot(const PostgresOptions& options, const std::string& name) {
+  absl::StatusOr<Postgres> postgres = Postgres::Connect(options);
+  if (!postgres.ok()) return postgres;
+  const absl::StatusOr<Rows> begun = postgres->Query(
+      absl::StrCat("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SET TRANSACTION SNAPSHOT ",
+                   postgres->Quote(name)),
+      "begin a snapshot");
+  if (!begun.ok()) return begun.status();
+  return postgres;
 }
 
 }  // namespace fastpath::hybrid

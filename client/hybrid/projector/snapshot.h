@@ -6,6 +6,7 @@
 #pragma once
 
 #include <chrono>
+#include <string>
 
 #include "absl/status/statusor.h"
 #include "client/hybrid/postgres/position.h"
@@ -21,5 +22,10 @@ struct SlotSnapshot {
 // `limit`: how long to wait for open transactions. DeadlineExceeded: as MakeSlot's.
 absl::StatusOr<SlotSnapshot> OpenSlotSnapshot(const PostgresOptions& options,
                                               std::chrono::milliseconds limit);
+
+// Lets other connections begin in this transaction's snapshot, until the transaction ends.
+absl::StatusOr<std::string> ExportSnapshot(Postgres& postgres);
+// Connects, and begins a read-only transaction in an exported snapshot.
+absl::StatusOr<Postgres> JoinSnapshot(const PostgresOptions& options, const std::string& name);
 
 }  // namespace fastpath::hybrid

@@ -74,12 +74,19 @@ class Sweeping {
   // Call it between the two passes.
   absl::Status Begin() {
     absl::Status status = Await();
-    if (status.ok() && rules_.EndsDrafts()) status = SweepOwed();
+    if (status.ok() && rules_.EndsDrafts()) status = SweepOwed(position_);
     return status.ok() ? RaiseFloor(probes() ? JustBelow(position_) : position_) : status;
+  }
+
+  // The same for a sweep that deletes no rows.
+  absl::Status RaiseFloorAlone() {
+    const absl::Status status = rules_.EndsDrafts() ? SweepOwed({}) : absl::OkStatus();
+    return status.ok() ? RaiseFloor(JustBelow(position_)) : status;
   }
 
   absl::Status Take(Pass pass, const std::vector<client::Item>& page,
                     const std::vector<client::Key>& all) {
+    if (absl::Status current = CheckCurrent(); !current.ok()) return current;
     std::vector<client::Item> items;
     absl::StatusOr<std::vector<client::Key>> keys = std::vector<client::Key>();
     for (size_t i = 0; i < all.size(); ++i) {
@@ -112,6 +119,7 @@ class Sweeping {
       spdlog::warn("adopted_items_removed mapping={} items={}", rules_.name, adopted_);
     }
     absl::Status status = probes() ? RaiseFloor(position_) : Await();
+    status.Update(CheckCurrent());
     if (status.ok() && !projector_.NotesBefore(rules_.name, position_).empty()) {
       status = DropNotes(projector_, rules_.name, position_, stop_);
     }
@@ -134,13 +142,19 @@ class Sweeping {
     return deletions;
   }
 
-  // Requires the lowest position, so that no row is deleted.
   absl::Status RunForDrafts() {
-    const absl::Status status = SweepOwed();
+    const absl::Status status = SweepOwed({});
     return status.ok() ? WaitForAll(projector_, rules_.name, stop_) : status;
   }
 
  private:
+  // A later repair refuses this sweep's deletions, so its own sweep has to adopt the items.
+  absl::Status CheckCurrent() {
+    return projector_.RefusesSnapshot(rules_.name, position_)
+               ? absl::AbortedError("another repair has begun")
+               : absl::OkStatus();
+  }
+
   absl::Status RaiseFloor(const Position& floor) {
     if (absl::Status status = Await(); !status.ok()) return status;
     const auto raised = client_.RaiseFloor(rules_.into, rules_.name, floor.Encode()).Wait();
@@ -172,7 +186,7 @@ class Sweeping {
   }
 
   // An owed row outlives its item's expiry, so the scan would miss it.
-  absl::Status SweepOwed() {
+  absl::Status SweepOwed(const Position& position) {
     client::OwedOptions options;
     options.Rows(api::ReadOwedRequest::ALL).Limit(kProbedPageItems).FollowSplits();
     client::BlockingWalk walk(client_);
@@ -182,7 +196,7 @@ class Sweeping {
       if (!walk.Advance(*step, page)) continue;
       std::vector<client::Key> keys;
       for (const client::OwedRow& row : page->rows) keys.push_back(row.key);
-      if (absl::Status status = EndDraftsOf(keys, position_); !status.ok()) return status;
+      if (absl::Status status = EndDraftsOf(keys, position); !status.ok()) return status;
     }
     return walk.failure() ? ToStatus(*walk.failure(), "read owed rows") : absl::OkStatus();
   }
@@ -411,6 +425,16 @@ absl::Status ShutOutOlderRows(client::Client& client, Projector& projector, cons
   const auto raised =
       client.RaiseFloor(mapping.into, mapping.name, JustBelow(position).Encode()).Wait();
   return raised.ok() ? absl::OkStatus() : ToStatus(raised.failure(), "refuse older rows");
+}
+
+absl::Status RaiseSeededFloor(Records& records, Projector& projector, SweepTask task,
+                              Counters& counters, const std::stop_token& stop) {
+  absl::Status status;
+  task.done = [&](const absl::Status& failure) { status = failure; };
+  Sweeps sweeps;
+  sweeps.emplace_back(records, projector, task, Adoption(), counters, stop, nullptr);
+  status.Update(SweepItems(Pass::kLeftDrafts, records.client(), sweeps, stop));
+  return status.ok() ? sweeps.front().RaiseFloorAlone() : status;
 }
 
 absl::Status EndLeftDrafts(Records& records, Projector& projector, const BindingPtr& binding,

@@ -43,9 +43,13 @@ using SweepOfItems = std::function<absl::StatusOr<std::vector<client::Projection
 absl::StatusOr<SweepOfItems> PrepareSweepOfItems(Records& records, Projector& projector,
                                                  const SweepTask& task, Counters& counters);
 // Afterwards no row from before `position` creates an item, as a former copy's still could.
-// Requires that the stream is past it.
+// Requires that the stream is past it. For a seeded mapping this covers only this daemon's rows.
 absl::Status ShutOutOlderRows(client::Client& client, Projector& projector, const Mapping& mapping,
                               const Position& position);
+// Extends that to a deposed daemon's rows from before the task's position. Like a sweep, it first
+// scans the table for drafts that need the fences of earlier deletions.
+absl::Status RaiseSeededFloor(Records& records, Projector& projector, SweepTask task,
+                              Counters& counters, const std::stop_token& stop);
 
 // Ends the drafts that earlier deletions have left owed, if their fences still exist.
 absl::Status EndLeftDrafts(Records& records, Projector& projector, const BindingPtr& binding,

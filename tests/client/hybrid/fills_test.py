@@ -9,6 +9,7 @@ import pathlib
 import random
 import struct
 import sys
+import time
 import unittest
 from typing import Any, Callable
 
@@ -28,6 +29,11 @@ SLOWLY = ("--backfill-rows-per-second", "1")
 SEEDS = 'write_behind = { name = "name" }\nseed_drafts = true\ndelete_ends_drafts = true\n'
 REWRITE = "ALTER TABLE $t ALTER price TYPE int USING price + 100"  # The stream brings none of these values.
 RELEASED = os.environ.get("FASTPATH_LAST_RELEASE")
+
+
+def octal(data: bytes) -> str:
+    """The bytes in protobuf's text format."""
+    return "'" + "".join(f"\\{byte:03o}" for byte in data) + "'"
 
 
 class Case(fresh_reads.Case):
@@ -69,6 +75,17 @@ class Case(fresh_reads.Case):
             self.assertIsInstance(got, NotFresh)
             return words in got.message
         pair.eventually(f"the failure says '{words}'", has_words)
+
+    def position(self) -> str:
+        return octal(struct.pack(">IQQ", self.metric("generation"), int(self.sql("SELECT pg_current_wal_insert_lsn() - '0/0'")), 0))
+
+    def project(self, partition: str, fields: str) -> set[str]:
+        """Sends each group a row as another daemon would. Returns their answers."""
+        key = octal(bytes([1, len(partition)]) + partition.encode())
+        session = f"session {{ client: {octal(os.urandom(16))} sequence: 1 not_after: {int(time.time() + 60) * 10 ** 6} }}"
+        write = self.named(f"write {{ table: '$t' {session} project {{ key {{ partition: {key} }} source: '$t' {fields} }} }}")
+        wire = callers.Wire(self.world.fastpath)
+        return {wire.code(f"{write} group: {group}") for group in range(1, 5)}
 
     def save(self, row: int, name: str) -> None:
         self.sdk.update_item(TableName=self.name, Key=key_of(row), AttributeUpdates={"name": {"Value": {"S": name}}})
@@ -116,6 +133,26 @@ class Keys(Case):
         self.assert_price(201)
         self.sql("TRUNCATE $t; INSERT INTO $t VALUES (3, 'back', 33)")
         self.assertEqual([answer(lambda row=row: self.price(row)) for row in (1, 3, 4)], [None, 33, None])
+
+    def test_locked_tables_pause_no_other(self) -> None:
+        others = ("$t_a", "$t_b")
+        for table in others:
+            self.goods(table=table)
+            self.sql(self.ballast().replace("$t", table))
+        self.first_copy(mapping() + "".join(map(mapping, others)))
+        for table in ("$t", *others):
+            self.assert_price(1, table=table)
+        migrations = []
+        for row, table in enumerate(others, 2):  # No new slot can begin while these are open.
+            migrations.append(self.session(REWRITE.replace("$t", table)))
+            self.assert_price(row, row=row)
+        self.sql("DELETE FROM $t WHERE id = 4")
+        self.assert_price(None, row=4)
+        for migration in migrations:
+            migration.communicate("COMMIT")
+        self.assert_price(102, row=2, table="$t_a")
+        self.sql("CREATE INDEX CONCURRENTLY ON $t (price)")  # It waits for all old snapshots.
+        self.assert_price(5, row=5)
 
     @effort.only_long
     def test_a_lost_slot_voids_fills(self) -> None:
@@ -174,20 +211,31 @@ class Keys(Case):
         self.assertEqual((answer(lambda: self.item(6))["name"], answer(lambda: self.item(2))), ("seed", {}))
         self.save(2, "saved")
         self.migrate(REWRITE)
-        for row in (2, 99):
-            self.assert_refused_for("proves a row absent", lambda row=row: self.item(row))
+        self.assertEqual(answer(lambda: self.item(2))["name"], "saved")
+        self.assertIsNone(answer(self.reads(99)["Query"]))
         self.finish()
         self.assertEqual(answer(lambda: self.item(2))["name"], "saved")
+
+    def test_absent_rows_of_a_seeded_mapping(self) -> None:
+        def get(key: str) -> Any:
+            return answer(lambda: self.sdk.get_item(TableName=self.name, Key={"pk": {"S": key}}, ConsistentRead=True)).get("Item")
+        self.begin(mapping(more=FRESH + SEEDS).replace(KEY, 'key = { pk = "row{id}" }\n'))
+        self.sql("UPDATE $t SET price = 0 WHERE id = 1")
+        earlier = f"position: {self.position()} owned: ['id', 'price']"
+        self.assertIn("OK", self.project("row2", f"{earlier} gone: true"))  # Its daemon died before it removed the draft.
+        self.assertIn("name", get("row2"))
+        self.repair(f"DELETE FROM $t WHERE id = 2; {self.ballast()}")
+        self.assertEqual((get("row99"), get("row2")), (None, None))
+        self.assertIn("TOO_OLD", self.project("row99", earlier))
 
     @effort.only_long
     def test_a_snapshot_below_the_floor(self) -> None:
         self.first_copy()
         self.assert_price(1)
-        floor = struct.pack(">IQQ", self.metric("generation"), int(self.sql("SELECT pg_current_wal_insert_lsn() - '0/0'")), 0)
-        position = "".join(f"\\{byte:03o}" for byte in floor)
+        position = self.position()
         wire = callers.Wire(self.world.fastpath)
         for group in range(1, 5):
-            request = f"raise_floor {{ table: '$t' source: '$t' group: {group} position: '{position}' }}"
+            request = f"raise_floor {{ table: '$t' source: '$t' group: {group} position: {position} }}"
             self.assertEqual(wire.code(self.named(request)), "OK")
         self.assert_price(2, row=2)
 
