@@ -25,7 +25,6 @@ import npm
 FULL = "FASTPATH_FRESH_READS" in os.environ
 READS_OF_A_COMMIT = 16 if FULL else 4
 NODES = 3
-READERS = NODES if FULL else 1  # Processes.
 WRITERS = 6
 OWNERS = 6 * WRITERS
 SLOTS = 4
@@ -210,9 +209,9 @@ class Load:
     """The readers, and all writers with a thread each. Outcomes go to `tally`, which the caller may replace at any time."""
 
     def __init__(self, cluster: pair.Fastpath, seed: int) -> None:
-        port = pair.free_ports(READERS)
-        self._readers = [start_readers(cluster, port + number) for number in range(READERS)]
-        self.writers = [Writer(number, seed, port + number % READERS) for number in range(WRITERS)]
+        port = pair.free_ports(1)
+        self._readers = start_readers(cluster, port)
+        self.writers = [Writer(number, seed, port) for number in range(WRITERS)]
         self.tally = Tally()
         self.fenced = False  # The writers' server is about to end.
         self._stopping = False
@@ -256,6 +255,5 @@ class Load:
 
     def close(self) -> None:
         self._stopping = True
-        for readers in self._readers:
-            readers.communicate()
+        self._readers.communicate()
         self._pool.shutdown()

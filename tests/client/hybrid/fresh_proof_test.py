@@ -1,6 +1,6 @@
-"""No fresh read is stale: with PostgreSQL, three nodes, two daemons and AWS's SDK for JavaScript, under faults.
+"""No fresh read is stale: with PostgreSQL, three nodes, two daemons and readers of DynamoDB's API, under faults.
 
-Each call of the SDK is one read. It begins when its writer's commit is acknowledged, and asks for items that this commit
+Each call is one read. It begins when its writer's commit is acknowledged, and asks for items that this commit
 has changed (fresh_load.py). FASTPATH_FRESH_READS sets the least number of answers; failed reads do not count. With it,
 the phase without faults has one try, so run it on a machine whose disk and processors do not stall for a second.
 """

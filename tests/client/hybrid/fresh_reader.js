@@ -2,7 +2,7 @@
 //
 // A writer connects to PORT, and sends a line of JSON as soon as PostgreSQL has acknowledged a commit:
 //
-//   gateway, reads   where to read, and with how many calls of the SDK
+//   gateway, reads   where to read, and with how many calls
 //   owner            the partition key
 //   tables, slots    the tables and sort keys whose items the commit has changed
 //   control          whether one more call, which is made last, reads from the table without `fresh`
@@ -19,9 +19,11 @@ const readline = require('node:readline');
 const { BatchGetItemCommand, GetItemCommand, QueryCommand, TransactGetItemsCommand } = require('@aws-sdk/client-dynamodb');
 
 const { PORTS, client } = require('../../gateway/javascript/support');
+const { plainGet } = require('./plain_get');
 
 // A retry would hide a failure.
 const gateways = PORTS.map((_, node) => client(node, { maxAttempts: 1, cacheMiddleware: true }));
+const plainGets = PORTS.map(plainGet);
 
 const keyOf = (owner, slot) => ({ owner: { N: `${owner}` }, slot: { N: `${slot}` } });
 const textOf = (item) => (item ? `${item.version?.N}/${item.author?.N ?? ''}` : null);
@@ -32,6 +34,11 @@ const found = (told, table, items) =>
 // Each of these makes one call, and returns [{table, slot, item}].
 async function get(db, told, table, slot) {
   const answer = await db.send(new GetItemCommand({ TableName: table, Key: keyOf(told.owner, slot), ConsistentRead: true }));
+  return [{ table, slot, item: answer.Item }];
+}
+
+async function getPlainly(_, told, table, slot) {
+  const answer = await plainGets[told.gateway]({ TableName: table, Key: keyOf(told.owner, slot), ConsistentRead: true });
   return [{ table, slot, item: answer.Item }];
 }
 
@@ -63,7 +70,7 @@ async function transact(db, told, _, slot) {
 }
 
 // The length is prime, so that each kind is at times a commit's first read.
-const KINDS = [query, batch, transact, ...Array(28).fill(get)];
+const KINDS = [query, batch, transact, get, ...Array(process.env.FASTPATH_FRESH_READS ? 123 : 27).fill(getPlainly)];
 let calls = 0;
 
 function reasonOf(error) {

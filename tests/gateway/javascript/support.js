@@ -124,4 +124,4 @@ function startNodes() {
   });
 }
 
-module.exports = { NODES, PORTS, client, closeClients, documents, droppingProxy, killNode, startNodes, table, unique };
+module.exports = { NODES, PORTS, client, closeClients, documents, droppingProxy, killNode, messageLength, startNodes, table, unique };
