@@ -38,6 +38,7 @@ def main() -> None:
               f"| {stale(work)} "
               f"| {middle(work, 'offered_p50') / 1e3:,.0f}, {middle(work, 'offered_p95') / 1e3:,.0f} "
               f"| {middle(work, 'offered_write_p50') / 1e6:.1f} | {stale(work, 'offered_')} |")
+    print(f"\nThe repository has {middle('repository', 'rate') / middle('standbys', 'rate'):.2f} of the rate with a synchronous standby.")
     if any(values("tokens", "stale") + values("tokens", "offered_stale")):
         sys.exit("a read with a token was stale")
 
