@@ -15,6 +15,9 @@ target_link_libraries(fastpath-bench PRIVATE fastpath_bench_parts fastpath_clien
 add_executable(fastpath-touch touch.cc)
 target_link_libraries(fastpath-touch PRIVATE fastpath_bench_parts fastpath_client)
 
+add_executable(fastpath-year-caller year_parts/caller.cc)
+target_link_libraries(fastpath-year-caller PRIVATE fastpath_client)
+
 add_executable(fastpath-long-log long_log.cc)
 target_link_libraries(fastpath-long-log PRIVATE fastpath_node)
 

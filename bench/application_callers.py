@@ -12,7 +12,7 @@ from typing import Any
 from application_ledger import TABLES, torn_sales, wrong_rows
 from application_tallies import Run
 
-CALLER = pathlib.Path(__file__).resolve().parent / "app/caller.js"
+APP = pathlib.Path(__file__).resolve().parent / "app"
 IN_FLIGHT = 64  # In a closed loop, over all processes.
 
 
@@ -25,6 +25,7 @@ class Way:
     strong: bool
     client: str = ""
     pool: int = 0
+    key: str = ""
 
 
 def processor_s(pids: Sequence[int]) -> float:
@@ -40,9 +41,13 @@ def processor_s(pids: Sequence[int]) -> float:
 
 
 class Caller:
-    def __init__(self, *arguments: int) -> None:
-        self.process = subprocess.Popen(["node", str(CALLER), *map(str, arguments)],
+    def __init__(self, *arguments: int, script: str = "caller.js") -> None:
+        self.process = subprocess.Popen(["node", str(APP / script), *map(str, arguments)],
                                         stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+
+    def close(self) -> None:
+        self.process.kill()
+        self.process.communicate()
 
     def send(self, command: str, argument: object = None) -> None:
         print(json.dumps([command, argument]), file=self.process.stdin, flush=True)
@@ -69,8 +74,7 @@ class Callers:
 
     def close(self) -> None:
         for caller in self._callers:
-            caller.process.kill()
-            caller.process.communicate()
+            caller.close()
 
     def connect(self, way: Way) -> None:
         self._ask_all("connect", asdict(way))
@@ -88,6 +92,10 @@ class Callers:
         count = len(self._callers)
         for index, caller in enumerate(self._callers):
             caller.send("run", {"workload": workload, "seconds": seconds, "rate": rate / count, "callers": (IN_FLIGHT + index) // count})
+
+    def set_rate(self, rate: float) -> int:
+        """Changes the rate of a run that only `stop` will end. Returns its successes so far."""
+        return sum(self._ask_all("rate", rate / len(self._callers)))
 
     def stop(self) -> None:
         """Ends the run early. `finish` must follow."""

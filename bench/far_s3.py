@@ -1,4 +1,4 @@
-"""far_s3.py PORT DELAY_MS: an S3 server in memory, on loopback, that answers late and counts its requests.
+"""far_s3.py PORT DELAY_MS [HOST]: an S3 server in memory, on loopback, that answers late and counts its requests.
 
 It takes little of the processor, as a distant server would. It checks no signatures, and every bucket exists. Unsigned
 requests are the benchmark's own: they are neither delayed nor counted. `GET /` gives the counts, and `DELETE /` removes
@@ -115,8 +115,8 @@ class Server:
                 await self.exchange(reader, writer)
 
 
-async def main(port: str, delay_ms: str) -> None:
-    listener = await asyncio.start_server(Server(int(delay_ms) / 1000).converse, "127.0.0.1", int(port), backlog=1024)
+async def main(port: str, delay_ms: str, host: str = "127.0.0.1") -> None:
+    listener = await asyncio.start_server(Server(int(delay_ms) / 1000).converse, host, int(port), backlog=1024)
     await listener.serve_forever()
 
 

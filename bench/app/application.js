@@ -201,4 +201,4 @@ class Application {
   }
 }
 
-module.exports = { Application };
+module.exports = { Application, WrongAnswer };

@@ -1,11 +1,8 @@
 // caller.js ITEMS PROCESS PROCESSES: one process of the application, which bench/application_callers.py controls.
-// It reads lines of JSON, [COMMAND, ARGUMENT], and answers each with a line. The first command is `connect`.
-// Only `stop` has no answer: it ends a run early. The process ends with its input, and when a command fails.
 'use strict';
 
-const { createInterface } = require('node:readline');
-
 const { Application } = require('./application');
+const { obey } = require('./commands');
 const { Load } = require('./load');
 
 /** @import { Table, Way } from './store' */
@@ -34,6 +31,7 @@ const COMMANDS = {
     load = new Load(application.source(workload), seconds);
     return rate > 0 ? load.open(rate) : load.closed(callers);
   },
+  rate: (rate) => load?.setRate(rate),
   stop: () => load?.stop(),
   ledger: (table) => application.ledger.entries(table),
   /** @param {Table} table */
@@ -44,10 +42,4 @@ const COMMANDS = {
   },
 };
 
-createInterface({ input: process.stdin })
-  .on('line', async (line) => {
-    const [command, argument] = JSON.parse(line);
-    const answer = await COMMANDS[command](argument);
-    if (command !== 'stop') console.log(JSON.stringify(answer ?? null));
-  })
-  .on('close', () => process.exit());
+obey(COMMANDS);

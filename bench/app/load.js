@@ -25,6 +25,7 @@ class Load {
   #messages = {};
   #outstanding = 0;
   #done = 0; // The successes before the end, which give the rate.
+  #rate = 0;
   #start = performance.now();
 
   /** The time runs from now on. @param {() => Operation} next @param {number} seconds */
@@ -38,9 +39,16 @@ class Load {
     this.end = Math.min(this.end, performance.now());
   }
 
+  /** Changes the rate of the open loop. Returns the successes so far. @param {number} rate */
+  setRate(rate) {
+    this.#rate = rate;
+    return this.#done;
+  }
+
   /** Operations arrive at random, whether or not earlier ones have ended. @param {number} rate A second. */
   async open(rate) {
-    const gap = () => (-1000 * Math.log(1 - Math.random())) / rate;
+    this.#rate = rate;
+    const gap = () => (-1000 * Math.log(1 - Math.random())) / this.#rate;
     for (let due = this.#start + gap(); due < this.end; due += gap()) {
       const early = due - performance.now();
       if (early > 0) await sleep(early);

@@ -52,7 +52,7 @@ start_mongodb() {
       --wiredTigerCacheSizeGB $(((cache_mib + 1023) / 1024)) --setParameter shutdownTimeoutMillisForSignaledShutdown=0
   done
   for member in "${mongodb_members[@]}"; do wait_for mongodb 120 port_in_use "${member#*:}"; done
-  node "$root/bench/app/form_replica_set.js" bench "${mongodb_members[@]}" || die 'MongoDB does not serve'
+  node "$root/bench/app/replica_set.js" form "${mongodb_members[@]}" >/dev/null || die 'MongoDB does not serve'
 }
 urls_mongodb() { (IFS=, && say "mongodb://${mongodb_members[*]}/bench?replicaSet=bench"); }
 version_mongodb() { say "MongoDB $("$mongod" --version | sed -n 's/^db version v//p'), 3 members, journaled majority writes"; }

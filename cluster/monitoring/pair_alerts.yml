@@ -35,6 +35,17 @@ groups:
             run. If it runs, it is outdated or cannot reach Fastpath, which has the lease. Nothing is
             lost: PostgreSQL keeps its log until a daemon has read it.
 
+      - alert: FastpathPairDaemonDown
+        expr: up{job=~"fastpath-pair.*"} == 0 and on (job) fastpath_pair_active == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The daemon {{ $labels.instance }} of {{ $labels.job }} does not answer.
+          description: >-
+            Another daemon is active, but this one could not take over from it. Look at its log, and
+            start it: journalctl -u fastpath-pair.
+
       - alert: FastpathPairOnlyOutdatedDaemons
         expr: min by (job) (fastpath_pair_outdated) == 1
         for: 1m

@@ -16,6 +16,11 @@ if(FASTPATH_BENCH)
   set_tests_properties(bench_application PROPERTIES TIMEOUT 1800 LABELS "slow;rocksdb"
                        ENVIRONMENT "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>")
   fastpath_needs(bench_application PROGRAMS fastpath-fsync-rate PACKAGES nodejs-24 postgres)
+
+  add_test(NAME bench_year COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/year_test.py)
+  set_tests_properties(bench_year PROPERTIES TIMEOUT 2400 LABELS "slow;rocksdb" ENVIRONMENT "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>")
+  fastpath_heavy_suite(bench_year)
+  fastpath_needs(bench_year PROGRAMS fastpath-pair fastpath-year-caller libfastpath_disk_shim.so PACKAGES system haproxy prometheus)
 endif()
 
 # bench/instructions compiles this source itself, so that it can measure the programs of any build. The target

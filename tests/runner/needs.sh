@@ -68,7 +68,7 @@ unpack_release() {
 
 # build_released: builds the released programs that the chosen suites run. release_splits and
 # hybrid_migrations need the clients of the last release before splits. everything, fault_held_version,
-# hybrid_fills and fault_operations need the last release, and the mixed suites the one in their names.
+# hybrid_fills, bench_year and fault_operations need the last release, and the mixed suites the one in their names.
 build_released() {
   local tree=$root/.build/released-c603aa2 commit
   if [[ -z ${FASTPATH_RELEASED:-} && ${suites[*]} =~ release_splits|hybrid_migrations ]] && unpack_release c603aa2; then
@@ -87,7 +87,7 @@ build_released() {
     fi
   done
   tree=$root/.build/released-cda7e1d7
-  if [[ -z ${FASTPATH_LAST_RELEASE:-} && ${suites[*]} =~ everything|fault_operations|fault_held_version|hybrid_fills ]] && unpack_release cda7e1d7; then
+  if [[ -z ${FASTPATH_LAST_RELEASE:-} && ${suites[*]} =~ everything|fault_operations|fault_held_version|hybrid_fills|bench_year ]] && unpack_release cda7e1d7; then
     root=$tree with_tests=OFF build release fastpathd fastpath fastpath-pair
     export FASTPATH_LAST_RELEASE=$tree/.build/release/bin
   fi

@@ -69,9 +69,15 @@ const CLIENTS = {
 };
 
 /** @type {Record<string, Client>} */
-const made = {};
+let made = {};
 
 /** A client and its connections last as long as the process. @param {string} name @param {string} endpoint */
 const clientOf = async (name, endpoint) => (made[`${name} ${endpoint}`] ??= await CLIENTS[name](endpoint));
 
-module.exports = { clientOf };
+/** Later calls of `clientOf` make new clients with this key. @param {string} key "ID SECRET" */
+function useKey(key) {
+  [process.env.AWS_ACCESS_KEY_ID, process.env.AWS_SECRET_ACCESS_KEY] = key.split(' ');
+  made = {};
+}
+
+module.exports = { clientOf, useKey };

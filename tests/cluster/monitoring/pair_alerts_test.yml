@@ -49,6 +49,20 @@ tests:
     promql_expr_test:
       - {eval_time: 30m, expr: ALERTS, exp_samples: []}
 
+  - name: FastpathPairDaemonDown after a takeover, but not after a restart
+    interval: 1m
+    input_series:
+      - {series: 'up{job="fastpath-pair", instance="a"}', values: 1 0 0 1x7 0x10 1x10}
+      - {series: 'up{job="fastpath-pair", instance="b"}', values: 1x30}
+      - {series: 'fastpath_pair_active{job="fastpath-pair", instance="b"}', values: 1x30}
+      - {series: 'fastpath_pair_streaming{job="fastpath-pair", instance="b"}', values: 1x30}
+    promql_expr_test:
+      - {eval_time: 2m, expr: 'ALERTS{alertstate="firing"}', exp_samples: []}
+      - eval_time: 17m
+        expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        exp_samples: [{labels: '{alertname="FastpathPairDaemonDown", instance="a"}', value: 1}]
+      - {eval_time: 25m, expr: ALERTS, exp_samples: []}
+
   - name: FastpathPairNotWatched
     interval: 1m
     input_series:

@@ -1,0 +1,117 @@
+"""The planned events, by the manual's commands."""
+
+import json
+import time
+
+from .alerts import by_host
+from .phases import PLANNED, PLANNED_FOR_PAIR
+from .tools import eventually, programs
+from .world import World
+
+FILES_ARE_READ_S = 3  # The manual promises two seconds.
+SPLIT_GROUPS = 4
+
+
+def upgrade(world: World) -> None:
+    machines = world.machines
+    with world.stage.phase("upgrade of the nodes", PLANNED):
+        machines.follow("UPGRADING.md", "Hold the version")
+        for host in machines.hosts:
+            machines.install(host, programs())
+        machines.follow("UPGRADING.md", "Install")
+    with world.stage.phase("upgrade made final", PLANNED):
+        for host in machines.hosts:
+            machines.add_new_settings(host)
+        machines.follow("UPGRADING.md", "Make it final")
+    with world.stage.phase("upgrade of pair and trigger", PLANNED_FOR_PAIR):
+        world.pairing.deploy()
+        world.trigger.deploy()
+
+
+def restart(world: World) -> None:
+    with world.stage.phase("rolling restart", PLANNED):
+        world.machines.fastpath("cluster rolling-restart")
+
+
+def secrets(world: World) -> None:
+    machines = world.machines
+    with world.stage.phase("new certificates", PLANNED):
+        for host in machines.hosts:
+            machines.certs(f"node {host} --new-key")
+            for kind in ("key", "crt"):
+                machines.copy_tls_file(f"{host}.{kind}", host, f"node.{kind}")
+        time.sleep(FILES_ARE_READ_S)
+        for host in machines.hosts:
+            machines.certs(f"revoke-old {host}")
+        for host in machines.hosts:
+            machines.copy_tls_file("ca.crl", host, "ca.crl")
+        time.sleep(FILES_ARE_READ_S)
+    with world.stage.phase("new access keys", PLANNED):
+        for name in ("shop", "pair", "mailer"):
+            machines.fastpath(f"key replace {name} --out new.key && mv new.key {name}.key")
+        world.connect()
+
+
+def nodes(world: World) -> None:
+    machines = world.machines
+    new, old = machines.new_host(), machines.busiest()
+    machines.prepare(new, programs())
+    with world.stage.phase("node added", PLANNED):
+        machines.follow("RUNBOOK.md", "Grow", NEW=new)
+        machines.set_members([*machines.hosts, new])
+    with world.stage.phase("old node drained and removed", PLANNED):
+        machines.fastpath(f"cluster drain {old}:7400")
+        machines.follow("RUNBOOK.md", "Shrink", NODE=old)
+        machines.set_members([host for host in machines.hosts if host != old])
+
+
+def splits(world: World) -> None:
+    with world.stage.phase(f"{SPLIT_GROUPS} splits", PLANNED):
+        for group in range(1, SPLIT_GROUPS + 1):
+            world.machines.fastpath(f"cluster split {group}")
+
+
+def index(world: World) -> None:
+    with world.stage.phase("new index", PLANNED):
+        world.machines.fastpath("table add-index proposals by_title --partition-key title:S --include author")
+
+
+def backup(world: World) -> None:
+    with world.stage.phase("backup and restore", PLANNED):
+        world.machines.fastpath("backup create backups")
+        world.machines.fastpath("backup restore backups --table proposals=proposals_before")
+
+
+def expiry(world: World) -> None:
+    def purged() -> float:
+        return sum(by_host("fastpath_purged_items_total").values())
+
+    machines, count = world.machines, 2 * world.items
+    sessions = (json.dumps({"id": number, "expires": int(time.time())}) for number in range(count))
+    (machines.folder / "sessions.json").write_text("\n".join(sessions), encoding="utf-8")
+    machines.fastpath("table create sessions --partition-key id:N")
+    machines.fastpath("import sessions sessions.json")
+    before = purged()
+    with world.stage.phase(f"expiry of {count:,} items", PLANNED):
+        machines.fastpath("table update sessions --ttl expires")
+        eventually("the items are purged", lambda: purged() >= before + 0.99 * count)  # A change of leader may lose some counts.
+
+
+def deploy(world: World) -> None:
+    with world.stage.phase("deploy of the pair", PLANNED_FOR_PAIR):
+        world.pairing.deploy()
+
+
+def migration(world: World) -> None:
+    with world.stage.phase("migration", PLANNED_FOR_PAIR):
+        world.pairing.primary.run("ALTER TABLE customers ALTER n TYPE bigint, ADD plan text DEFAULT 'free'")
+        world.pairing.wait()
+
+
+def switchover(world: World) -> None:
+    world.pairing.await_failover_slot()
+    with world.stage.phase("PostgreSQL's switchover", PLANNED_FOR_PAIR):
+        world.pairing.switch_over()
+
+
+EVENTS = (upgrade, restart, secrets, nodes, splits, index, backup, expiry, deploy, migration, switchover)
