@@ -4,6 +4,7 @@ import contextlib
 import os
 import pathlib
 import signal
+import subprocess
 import threading
 import time
 from collections.abc import Callable, Iterator
@@ -51,10 +52,17 @@ def starved(send: Signal) -> contextlib.AbstractContextManager[None]:
     return _repeated(starve, RUNNING_S)
 
 
-def full_disk(tmpfs: pathlib.Path, resize: Callable[[int], object]) -> contextlib.AbstractContextManager[None]:
-    """Shrinks the file system to its contents and a megabyte. Filling it would take the callers' processor."""
-    def used_bytes() -> int:
+@contextlib.contextmanager
+def full_disk(tmpfs: pathlib.Path) -> Iterator[None]:
+    """Keeps shrinking the file system to its contents, so the node loses its reserve too. Filling it would take the callers' processor."""
+    def resize(blocks: int, check: bool) -> None:
+        subprocess.run(["mount", "--options-mode=ignore", "-o", f"remount,nr_blocks={blocks}", tmpfs], check=check, capture_output=True)
+
+    def shrink() -> None:
         now = os.statvfs(tmpfs)
-        return (now.f_blocks - now.f_bfree) * now.f_frsize
+        if now.f_bfree:
+            resize(now.f_blocks - now.f_bfree, check=False)  # It fails if a file has just grown.
     before = os.statvfs(tmpfs)
-    return between(lambda: resize(used_bytes() + (1 << 20)), lambda: resize(before.f_blocks * before.f_frsize))
+    with _repeated(shrink, 0.2):
+        yield
+    resize(before.f_blocks, check=True)

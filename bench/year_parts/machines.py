@@ -107,8 +107,7 @@ class Machines:
 
     def add_new_settings(self, host: str) -> None:
         """The manual asks for these behind its balancer. The last release would refuse them."""
-        with (self.folder / host / CONFIG).open("a", encoding="utf-8") as file:
-            file.write('[gateway]\nrepeated_ids = "run"\n')
+        self.sh(rf"sed -i -E 's/^#(\[gateway]|repeated_ids)/\1/' {host}/{CONFIG}")
 
     def set_members(self, hosts: list[str]) -> None:
         """Tells the balancer and Prometheus."""
@@ -120,6 +119,6 @@ class Machines:
         self._place.environment["FASTPATH_ENDPOINTS"] = ",".join(self.endpoints())
         alerts.watch("node", (f"{host}:7402" for host in self.hosts))
         (text,) = re.findall(r"^```haproxy\n(.*?)^```", (ROOT / "cluster/DEPLOYING.md").read_text(encoding="utf-8"), re.M | re.S)
-        head, server, *_ = text.replace("/etc/haproxy", f"{self._etc}/authority").replace("bind :", "bind 127.0.0.1:").split("\n  server ")
-        servers = "".join(f"\n  server {server.replace('db1', host)}" for host in self.hosts)
-        pathlib.Path("haproxy.cfg").write_text(f"{head}{servers}\n", encoding="utf-8")
+        text = text.replace("/etc/haproxy", f"{self._etc}/authority").replace("bind :", "bind 127.0.0.1:")
+        text = re.sub(r"(  server .*\n)(  server .*\n)*", lambda lines: "".join(lines[1].replace("db1", host) for host in self.hosts), text)
+        pathlib.Path("haproxy.cfg").write_text(text, encoding="utf-8")

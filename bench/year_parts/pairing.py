@@ -9,7 +9,7 @@ from typing import Any
 
 from . import alerts
 from .machines import Machines
-from .tools import PATIENCE_S, await_port, eventually, from_tests, programs
+from .tools import await_port, eventually, from_tests, programs
 
 POSTGRES_PORTS = (5432, 5433)
 DAEMON_PORTS = (7490, 7491)
@@ -71,7 +71,7 @@ class Pairing:
         await_port(port)
 
     def wait(self) -> None:
-        self.daemons[DAEMON_PORTS[0]].do("wait", f"--timeout={PATIENCE_S}", *(f"--ask=127.0.0.1:{port}" for port in DAEMON_PORTS))
+        self.daemons[DAEMON_PORTS[0]].do("wait", "--timeout=60", *(f"--ask=127.0.0.1:{port}" for port in DAEMON_PORTS))
 
     @staticmethod
     def active_last() -> list[int]:

@@ -10,7 +10,6 @@ from .phases import REPAIR, Aim
 from .world import World
 
 RUSH_FACTOR = 5
-ARCHIVE_AGE_S = 45  # The manual's recovery point objective.
 
 
 def _trouble(world: World, name: str, cause: contextlib.AbstractContextManager[None], *alerts: str) -> None:
@@ -54,17 +53,16 @@ def full_disk(world: World) -> None:
         machines.fastpath("cluster balance")
 
     move_data("mount -t tmpfs -o size=4g,mode=750 tmpfs")
-    full = faults.full_disk(machines.folder / data, lambda size: machines.sh(f"mount --options-mode ignore -o remount,size={size} {data}"))
-    _trouble(world, "full disk", full, "DiskFull")
+    _trouble(world, "full disk", faults.full_disk(machines.folder / data), "DiskFull")
     world.stage.end_event()
     move_data("umount")
 
 
 def s3(world: World) -> None:
-    world.await_archives(ARCHIVE_AGE_S)
+    world.await_archives()
     aim = Aim(may_fail=False, alerts=("ArchiveTrouble", "ArchiveBehind"))
     with world.stage.fault("S3 silent", aim, faults.frozen(world.machines.s3.send_signal), REPAIR):
-        world.await_archives(ARCHIVE_AGE_S)
+        world.machines.await_health()
 
 
 def pair_kill(world: World) -> None:

@@ -15,6 +15,7 @@ from .tools import eventually
 from .trigger import Trigger
 
 NATIVE_RATE = 50
+RPO_S = 45  # The manual's recovery point objective.
 ARCHIVED = ("proposals", "orders")
 
 
@@ -42,9 +43,9 @@ class World:
         self._side.ask("connect", {"endpoint": BALANCER, "key": key})
 
     @staticmethod
-    def await_archives(age_s: float) -> None:
+    def await_archives() -> None:
         for table in ARCHIVED:
-            eventually(f"{table} can be restored", lambda: by_host(f'fastpath_archive_age_seconds{{table="{table}"}} < {age_s}'))
+            eventually(f"{table} can be restored", lambda: by_host(f'fastpath_archive_age_seconds{{table="{table}"}} < {RPO_S}'))
 
     def finish(self) -> Iterator[str]:
         """Completes the phases with the C++ caller's figures, and yields the mismatches of all ledgers."""
@@ -56,3 +57,4 @@ class World:
         yield from self.trigger.mismatches()
         yield from self.pairing.mismatches(**self._side.ask("saves"))
         self.machines.fastpath("cluster verify-index proposals")
+        self.await_archives()

@@ -51,3 +51,6 @@ fastpath_needs(cluster_version PROGRAMS fastpath-pair PACKAGES git)
 fastpath_needs(cluster_monitoring PACKAGES prometheus)
 fastpath_needs(cluster_deployment PACKAGES system yaml)
 fastpath_needs(cluster_regions_operating PACKAGES haproxy)
+
+add_test(NAME cluster_balancer COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/balancer_test.py)
+fastpath_needs(cluster_balancer PACKAGES haproxy)

@@ -1,0 +1,87 @@
+"""HAProxy with the configuration of cluster/DEPLOYING.md, before stand-ins for three gateways."""
+
+import contextlib
+import http.server
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import sys
+import threading
+import unittest
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+from node import ROOT, ask, eventually, folder, free_ports  # noqa: E402
+
+HAPROXY = shutil.which("haproxy", path=f"{os.environ['PATH']}:/usr/sbin")
+
+
+class Gateway(http.server.ThreadingHTTPServer):
+    """It answers checks with the status `ready`, and calls with its name."""
+
+    def __init__(self, port: int, name: str, ready: int) -> None:
+        gateway = self
+
+        class Handler(http.server.BaseHTTPRequestHandler):
+            def do_GET(self) -> None:
+                self.wfile.write(f"HTTP/1.0 {ready} -\r\n\r\n".encode())
+                gateway.checks += 1
+
+            def do_POST(self) -> None:
+                self.wfile.write(f"HTTP/1.0 200 -\r\n\r\n{name}".encode())
+
+        self.checks = 0
+        super().__init__(("127.0.0.1", port), Handler)
+        threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()
+
+    def close(self) -> None:
+        self.shutdown()
+        self.server_close()
+
+
+@unittest.skipUnless(HAPROXY, "HAProxy is not installed")
+class Balancer(unittest.TestCase):
+    def start(self, *ready: int, interval: str = "50ms") -> list[Gateway]:
+        self.port = free_ports(4)
+        gateways = [self.gateway(number, status) for number, status in enumerate(ready, 1)]
+        (text,) = re.findall(r"^```haproxy\n(.*?)^```", (ROOT / "cluster/DEPLOYING.md").read_text(encoding="utf-8"), re.M | re.S)
+        text = re.sub(r"db(\d):7403", lambda host: f"127.0.0.1:{self.port + int(host[1])}", text)
+        text = re.sub(r" ssl (crt|ca-file) \S+", "", text).replace(" :443", f" 127.0.0.1:{self.port}")
+        self.assertEqual(set(re.findall(r"(\S*):\d+", text)), {"127.0.0.1"})
+        file = self.enterContext(folder()) / "haproxy.cfg"
+        file.write_text(re.sub(r"inter \w+", f"inter {interval}", text), encoding="utf-8")
+        self.addCleanup(self.enterContext(subprocess.Popen(["setpriv", "--pdeathsig=KILL", HAPROXY, "-db", "-f", file])).kill)
+        eventually("the balancer runs", lambda: gateways[0].checks)
+        return gateways
+
+    def gateway(self, number: int, ready: int) -> Gateway:
+        return self.enterContext(contextlib.closing(Gateway(self.port + number, f"db{number}", ready)))
+
+    def answers(self) -> set[str]:
+        found = set()
+        for _ in range(6):
+            with contextlib.suppress(ConnectionError):
+                found.add(ask(self.port, "/", "POST")[1])
+        return found
+
+    def expect_calls(self, ready: list[int], names: set[str]) -> None:
+        gateways = self.start(*ready)
+        eventually("all are checked", lambda: all(gateway.checks > 2 for gateway in gateways))
+        eventually(f"{names} get the calls", lambda: self.answers() == names, tries=50)
+
+    def test_a_node_that_restarts_between_two_checks_gets_no_call_while_it_starts(self) -> None:
+        self.start(200, 200, 200, interval="1h")[2].close()
+        self.answers()
+        self.gateway(3, ready=503)
+        self.assertEqual(self.answers(), {"db1", "db2"})
+
+    def test_a_release_without_readyz_gets_calls(self) -> None:
+        self.expect_calls([200, 404, 503], {"db1", "db2"})
+
+    def test_calls_go_on_if_all_checks_fail(self) -> None:
+        self.expect_calls([503, 503, 503], {"db1", "db2", "db3"})
+
+
+if __name__ == "__main__":
+    unittest.main()
