@@ -25,7 +25,6 @@ class Way:
     strong: bool
     client: str = ""
     pool: int = 0
-    key: str = ""
 
 
 def processor_s(pids: Sequence[int]) -> float:
@@ -78,6 +77,10 @@ class Callers:
 
     def connect(self, way: Way) -> None:
         self._ask_all("connect", asdict(way))
+
+    def use_key(self, key: str) -> None:
+        """`key` is a line "ID SECRET" for DynamoDB's API. A run may be going on, but `mismatches` then needs a new `connect`."""
+        self._ask_all("key", key)
 
     def fill(self, workloads: Sequence[str]) -> None:
         """Creates the tables, with the rows that these workloads need."""

@@ -23,6 +23,7 @@ const COMMANDS = {
     application ??= new Application(store, { items, process: index, processes });
     application.store = store;
   },
+  key: (key) => require('./stores/dynamodb_clients').useKey(key),
   create: () => application.store.create(),
   fill: (table) => application.fill(table),
   settle: () => application.store.settle?.(),

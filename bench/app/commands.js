@@ -1,4 +1,4 @@
-// A caller reads lines of JSON, [COMMAND, ARGUMENT], and answers each with a line. The first command is `connect`.
+// A caller reads lines of JSON, [COMMAND, ARGUMENT], and answers each with a line.
 // Only `stop` has no answer: it ends a run early. The process ends with its input, and when a command fails.
 'use strict';
 

@@ -3,8 +3,6 @@
 
 const { randomUUID } = require('node:crypto');
 const { setTimeout: sleep } = require('node:timers/promises');
-const { DynamoDB } = require('@aws-sdk/client-dynamodb');
-const { DynamoDBDocument } = require('@aws-sdk/lib-dynamodb');
 const { Pool } = require('pg');
 
 const { WrongAnswer } = require('./application');
@@ -12,8 +10,9 @@ const { obey } = require('./commands');
 const { Load } = require('./load');
 const { Weighted, below } = require('./random');
 const { keyOf } = require('./records');
-const { useKey } = require('./stores/dynamodb_clients');
+const { clientOf, useKey } = require('./stores/dynamodb_clients');
 
+/** @import { DynamoDBDocument } from '@aws-sdk/lib-dynamodb' */
 /** @import { Operation } from './load' */
 
 const NOTES = 100;
@@ -113,9 +112,9 @@ const operations = Object.keys(SHARES).map((name) => ({ name, run: OPERATIONS[na
 const shares = new Weighted(Object.values(SHARES));
 
 obey({
-  connect({ endpoint, key }) {
-    useKey(key);
-    db = DynamoDBDocument.from(new DynamoDB({ endpoint }));
+  key: useKey,
+  async connect(endpoint) {
+    db = /** @type {DynamoDBDocument} */ (await clientOf('sdk', endpoint));
   },
   run({ seconds, rate }) {
     load = new Load(() => operations[shares.draw()], seconds);

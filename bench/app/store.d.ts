@@ -45,6 +45,4 @@ export interface Way {
   client: string;
   /** For PostgreSQL and Valkey, the connections of this process. */
   pool: number;
-  /** For DynamoDB's API, a line "ID SECRET" in place of the environment's key. */
-  key?: string;
 }

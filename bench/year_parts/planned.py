@@ -9,6 +9,7 @@ from .tools import eventually, programs
 from .world import World
 
 FILES_ARE_READ_S = 3  # The manual promises two seconds.
+OLD_SECRET_S = 10
 SPLIT_GROUPS = 4
 
 
@@ -47,9 +48,10 @@ def secrets(world: World) -> None:
             machines.copy_tls_file("ca.crl", host, "ca.crl")
         time.sleep(FILES_ARE_READ_S)
     with world.stage.phase("new access keys", PLANNED):
-        for name in ("shop", "pair", "mailer"):
-            machines.fastpath(f"key replace {name} --out new.key && mv new.key {name}.key")
-        world.connect()
+        for name in ("pair", "mailer", "shop"):
+            machines.fastpath(f"key replace {name} --keep-old {OLD_SECRET_S}s --out new.key && mv new.key {name}.key")
+        world.pass_key()
+        time.sleep(OLD_SECRET_S)
 
 
 def nodes(world: World) -> None:

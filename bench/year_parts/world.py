@@ -14,6 +14,7 @@ from .stage import PROCESSES, Stage
 from .tools import eventually
 from .trigger import Trigger
 
+WAY = Way("dynamodb", [BALANCER], strong=False, client="sdk")
 NATIVE_RATE = 50
 RPO_S = 45  # The manual's recovery point objective.
 ARCHIVED = ("proposals", "orders")
@@ -27,7 +28,9 @@ class World:
         self.machines.fastpath("table create carts --partition-key cart:S --sort-key line:N")
         self._callers = stack.enter_context(contextlib.closing(Callers(self.items, PROCESSES)))
         self._side = stack.enter_context(contextlib.closing(Caller(self.items, *POSTGRES_PORTS, script="side_caller.js")))
-        self.connect()
+        self.pass_key()
+        self._callers.connect(WAY)
+        self._side.ask("connect", BALANCER)
         self._callers.fill(["mix"])
         for table in ARCHIVED:
             self.machines.fastpath(f"table update {table} --recovery 7d")
@@ -36,11 +39,11 @@ class World:
         self._native = NativeCaller(stack, self.machines, NATIVE_RATE)
         self.stage = Stage(self._callers, options.rate, options.seconds, self._side, Prometheus(stack, self.machines.ca_file).alerts)
 
-    def connect(self) -> None:
+    def pass_key(self) -> None:
         """Gives the callers in Node.js the present key."""
         key = (self.machines.folder / "shop.key").read_text(encoding="utf-8").strip()
-        self._callers.connect(Way("dynamodb", [BALANCER], strong=False, client="sdk", key=key))
-        self._side.ask("connect", {"endpoint": BALANCER, "key": key})
+        self._callers.use_key(key)
+        self._side.ask("key", key)
 
     @staticmethod
     def await_archives() -> None:
@@ -52,6 +55,7 @@ class World:
         self._native.finish()
         for phase in self.stage.phases:
             phase.native = self._native.tally(phase.began, phase.ended)
+        self._callers.connect(WAY)
         yield from self._callers.mismatches()
         yield from self._native.mismatches()
         yield from self.trigger.mismatches()

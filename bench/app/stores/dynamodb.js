@@ -6,7 +6,7 @@ const { DynamoDB, waitUntilTableExists } = require('@aws-sdk/client-dynamodb');
 const { DynamoDBDocument, paginateScan } = require('@aws-sdk/lib-dynamodb');
 
 const { STOCK, TABLES, partitionOf } = require('../records');
-const { clientOf, useKey } = require('./dynamodb_clients');
+const { clientOf } = require('./dynamodb_clients');
 
 /** @import { CreateTableInput, KeySchemaElement } from '@aws-sdk/client-dynamodb' */
 /** @import { BatchWriteCommandInput } from '@aws-sdk/lib-dynamodb' */
@@ -168,7 +168,4 @@ class DynamoDbStore {
 }
 
 /** @param {Way} way */
-exports.connect = async (way) => {
-  if (way.key) useKey(way.key);
-  return new DynamoDbStore(way, await Promise.all(way.urls.map((url) => clientOf(way.client, url))));
-};
+exports.connect = async (way) => new DynamoDbStore(way, await Promise.all(way.urls.map((url) => clientOf(way.client, url))));

@@ -69,15 +69,18 @@ const CLIENTS = {
 };
 
 /** @type {Record<string, Client>} */
-let made = {};
+const made = {};
 
 /** A client and its connections last as long as the process. @param {string} name @param {string} endpoint */
 const clientOf = async (name, endpoint) => (made[`${name} ${endpoint}`] ??= await CLIENTS[name](endpoint));
 
-/** Later calls of `clientOf` make new clients with this key. @param {string} key "ID SECRET" */
+/** Changes the access key. Document clients take it at once, and keep their connections. @param {string} key "ID SECRET" */
 function useKey(key) {
-  [process.env.AWS_ACCESS_KEY_ID, process.env.AWS_SECRET_ACCESS_KEY] = key.split(' ');
-  made = {};
+  const [accessKeyId, secretAccessKey] = key.split(' ');
+  Object.assign(process.env, { AWS_ACCESS_KEY_ID: accessKeyId, AWS_SECRET_ACCESS_KEY: secretAccessKey });
+  for (const client of Object.values(made)) {
+    if (client instanceof DynamoDBDocument) client.config.credentials = async () => ({ accessKeyId, secretAccessKey });
+  }
 }
 
 module.exports = { clientOf, useKey };
