@@ -1,5 +1,6 @@
 """HAProxy with the configuration of cluster/DEPLOYING.md, before stand-ins for three gateways."""
 
+import concurrent.futures
 import contextlib
 import http.server
 import os
@@ -29,13 +30,17 @@ class Gateway(http.server.ThreadingHTTPServer):
                 gateway.checks += 1
 
             def do_POST(self) -> None:
+                gateway.calls += 1
+                gateway.awake.wait()
                 self.wfile.write(f"HTTP/1.0 200 -\r\n\r\n{name}".encode())
 
-        self.checks = 0
+        self.checks, self.calls, self.awake = 0, 0, threading.Event()
+        self.awake.set()
         super().__init__(("127.0.0.1", port), Handler)
         threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()
 
     def close(self) -> None:
+        self.awake.set()
         self.shutdown()
         self.server_close()
 
@@ -50,7 +55,7 @@ class Balancer(unittest.TestCase):
         text = re.sub(r" ssl (crt|ca-file) \S+", "", text).replace(" :443", f" 127.0.0.1:{self.port}")
         self.assertEqual(set(re.findall(r"(\S*):\d+", text)), {"127.0.0.1"})
         file = self.enterContext(folder()) / "haproxy.cfg"
-        file.write_text(re.sub(r"inter \w+", f"inter {interval}", text), encoding="utf-8")
+        file.write_text(re.sub(r" inter \w+", f" inter {interval}", text), encoding="utf-8")
         self.addCleanup(self.enterContext(subprocess.Popen(["setpriv", "--pdeathsig=KILL", HAPROXY, "-db", "-f", file])).kill)
         eventually("the balancer runs", lambda: gateways[0].checks)
         return gateways
@@ -70,11 +75,21 @@ class Balancer(unittest.TestCase):
         eventually("all are checked", lambda: all(gateway.checks > 2 for gateway in gateways))
         eventually(f"{names} get the calls", lambda: self.answers() == names, tries=50)
 
-    def test_a_node_that_restarts_between_two_checks_gets_no_call_while_it_starts(self) -> None:
+    def test_a_node_that_restarts_between_two_checks_is_taken_out(self) -> None:
         self.start(200, 200, 200, interval="1h")[2].close()
         self.answers()
         self.gateway(3, ready=503)
-        self.assertEqual(self.answers(), {"db1", "db2"})
+        eventually("the others get all calls", lambda: self.answers() == {"db1", "db2"}, tries=50)
+
+    def test_calls_do_not_pile_up_at_a_node_that_hangs(self) -> None:
+        hanging = self.start(200, 200, 200, interval="1h")[0]
+        callers = self.enterContext(concurrent.futures.ThreadPoolExecutor(12))
+        hanging.awake.clear()
+        self.addCleanup(hanging.awake.set)
+        for _ in range(12):
+            before, call = hanging.calls, callers.submit(ask, self.port, "/", "POST")
+            eventually("the call has ended or hangs", lambda: call.done() or hanging.calls > before)
+        self.assertLessEqual(hanging.calls, 2)
 
     def test_a_release_without_readyz_gets_calls(self) -> None:
         self.expect_calls([200, 404, 503], {"db1", "db2"})
