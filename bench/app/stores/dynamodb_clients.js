@@ -74,4 +74,13 @@ const made = {};
 /** A client and its connections last as long as the process. @param {string} name @param {string} endpoint */
 const clientOf = async (name, endpoint) => (made[`${name} ${endpoint}`] ??= await CLIENTS[name](endpoint));
 
-module.exports = { clientOf };
+/** Changes the access key. Document clients take it at once, and keep their connections. @param {string} key "ID SECRET" */
+function useKey(key) {
+  const [accessKeyId, secretAccessKey] = key.split(' ');
+  Object.assign(process.env, { AWS_ACCESS_KEY_ID: accessKeyId, AWS_SECRET_ACCESS_KEY: secretAccessKey });
+  for (const client of Object.values(made)) {
+    if (client instanceof DynamoDBDocument) client.config.credentials = async () => ({ accessKeyId, secretAccessKey });
+  }
+}
+
+module.exports = { clientOf, useKey };
