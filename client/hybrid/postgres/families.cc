@@ -19,7 +19,7 @@ SELECT current_setting('server_version_num')::int / 10000, p.oid || ':' || p.xmi
   p.puballtables OR EXISTS (SELECT FROM pg_depend WHERE refobjid = p.oid
     AND refclassid = 'pg_publication'::regclass AND classid <> 'pg_publication_rel'::regclass),
   p.pubinsert AND p.pubupdate AND p.pubdelete AND p.pubtruncate, p.pubviaroot,
-  to_jsonb(p)->>'pubgencols' = 's', p.pubowner
+  to_jsonb(p)->>'pubgencols' = 's'
 FROM (SELECT) one LEFT JOIN pg_publication p ON p.pubname = $publication$)";
 
 constexpr char kNoSchemas[] = "(SELECT 0::oid oid, 0::oid pnpubid, 0::oid pnnspid WHERE false)";
@@ -174,7 +174,6 @@ class CatalogueReader {
     read_.publication = {.name = wish_.publication,
                          .server = NumberOf<int>(rows.text(row, 0)),
                          .id = std::string(rows.text(row, 1)),
-                         .owner = IdAt(rows, row, 7),
                          .own = rows.truth(row, 2),
                          .wide = rows.truth(row, 3),
                          .complete = none || rows.truth(row, 4),

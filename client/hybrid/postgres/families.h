@@ -89,7 +89,6 @@ struct Publication {
   std::string name;
   int server = 0;        // The server's major version.
   std::string id;        // Changes with its operations and options. Empty: it does not exist.
-  uint32_t owner = 0;    // A new one also changes `id`.
   bool own = false;      // The connection's role is its owner.
   bool wide = false;     // It has all tables, or all of a schema.
   bool complete = true;  // It tells inserts, updates, deletions and truncations.

@@ -3,7 +3,6 @@
 //
 //   rules         the mapping; of a query also its result's columns
 //   key           the target and the key, with `delete_ends_drafts`; absent in older records
-//   owner         of the publication; present with `key`
 //   drafts        # the versions of the drafts' columns; present with `key`
 //   order         # the columns by which a copy reads the rows
 //   tables        # the tables' OIDs; of a query also the versions of their names, and of functions
@@ -88,7 +87,6 @@ std::string ColumnFact(const Family::Attribute& attribute) {
 void AddDraftFacts(const Proof& proof, Facts& facts) {
   const Mapping& mapping = proof.rules->mapping();
   facts["key"] = Shape(OnlyKeyOf(mapping), Relation());
-  facts["owner"] = absl::StrCat(proof.catalogue.publication.owner);
   std::string versions;
   for (const Family::Attribute& attribute : proof.catalogue.families.front().columns) {
     if (mapping.WritesColumnBehind(attribute.column.name)) versions += attribute.version + ",";
@@ -141,17 +139,10 @@ class TableComparison {
     return "";
   }
 
-  // The catalogue does not show USING. A wider integer explains the rewrite, so it is trusted.
-  bool WidenedKey() const {
-    return std::ranges::any_of(family_.columns, [&](const Family::Attribute& each) {
-      return Has(use_.identifying, each.column.name) && Widened(each);
-    });
-  }
-
+  // The catalogue does not show USING, so even a wider integer may have renumbered the rows.
   bool KeptKeys() const {
     return std::ranges::all_of(family_.columns, [&](const Family::Attribute& each) {
-      if (!Has(use_.identifying, each.column.name) || KeptValues(each.number) || Widened(each))
-        return true;
+      if (!Has(use_.identifying, each.column.name) || KeptValues(each.number)) return true;
       const bool text = each.column.type == oid::kText || each.column.type == oid::kVarchar;
       return !Rewritten() && (!Differs(Name("column", each.number)) ||
                               (text && (Had(each, oid::kText) || Had(each, oid::kVarchar))));
@@ -159,8 +150,8 @@ class TableComparison {
   }
 
   bool MayHaveLeftStream() const {
-    if (Differs(Name("published")) && !OnlyOwnerChanged()) return true;
-    if (Rewritten() && !family_.entry.listed && !WidenedKey()) return true;
+    if (Differs(Name("published"))) return true;
+    if (Rewritten() && !family_.entry.listed) return true;
     // The rows of all columns change if the table was a partition for a while.
     return Differs("drafts") &&
            std::ranges::all_of(family_.columns, [&](const Family::Attribute& each) {
@@ -186,23 +177,6 @@ class TableComparison {
     attribute.column.type = type;
     attribute.column.modifier = -1;
     return FactOf(before_, Name("column", attribute.number)) == ColumnFact(attribute);
-  }
-
-  bool Widened(const Family::Attribute& attribute) const {
-    bool was_narrower = false;
-    for (const uint32_t type : {oid::kInt2, oid::kInt4, oid::kInt8, oid::kNumeric}) {
-      if (type == attribute.column.type) return was_narrower;
-      was_narrower |= Had(attribute, type);
-    }
-    return false;
-  }
-
-  // The fact is "OID:VERSION ENTRY". A new owner explains the new version.
-  bool OnlyOwnerChanged() const {
-    const std::string then = FactOf(before_, Name("published"));
-    return before_.contains("owner") && Differs("owner") &&
-           then.ends_with(" " + family_.entry.id) &&
-           NumberOf<uint32_t>(then) == NumberOf<uint32_t>(FactOf(now_, Name("published")));
   }
 
   // Two rows may have had one key, unless one index has been there all the time.
@@ -263,14 +237,9 @@ std::string WhyNewPartitions(const Fingerprint& before, const Proof& proof, IsEm
   return "";
 }
 
-// `rewritten`: a migration explains the new files of the partitions.
-bool MayHaveGainedRows(Fingerprint before, const Proof& proof, bool rewritten, IsEmpty is_empty) {
+bool MayHaveGainedRows(const Fingerprint& before, const Proof& proof, IsEmpty is_empty) {
   const Family& family = proof.catalogue.families.front();
-  for (std::string& file : before.partitions) {
-    const Family::Member* const member = family.Find(NumberOf<uint32_t>(file));
-    if (rewritten && member != nullptr) file = FileOf(*member);
-  }
-  // Any other rewritten partition may have been unlogged for a while.
+  // A rewritten partition may have been unlogged for a while.
   if (!WhyNewPartitions(before, proof, is_empty).empty()) return true;
   if (FactOf(before.facts, "links") == VersionsOf(before.partitions, PartitionsOf(proof)))
     return false;
@@ -362,8 +331,7 @@ Blindness BlindnessSince(const Fingerprint& before, const Proof& proof, IsEmpty 
   if (differs("tables") || (differs("rules") && differs("key"))) return Blindness::kAllRows;
   const TableComparison table(before.facts, now, proof.catalogue.families.front(),
                               proof.uses.front());
-  if (!table.KeptKeys() || MayHaveGainedRows(before, proof, table.WidenedKey(), is_empty))
-    return Blindness::kAllRows;
+  if (!table.KeptKeys() || MayHaveGainedRows(before, proof, is_empty)) return Blindness::kAllRows;
   return table.MayHaveLeftStream() ? Blindness::kLaterRows : Blindness::kNone;
 }
 

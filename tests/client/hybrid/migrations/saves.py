@@ -16,18 +16,13 @@ from admin import Admin, NothingToChoose
 KEYS = range(1, 9)
 
 
-def widen_key(admin: Admin) -> None:
-    if any(column.name == "id" and column.type == "integer" for column in admin.table().columns):
-        admin.run("ALTER TABLE notes ALTER id TYPE bigint")
-
-
 def replace_key(admin: Admin) -> None:
     admin.run("ALTER TABLE notes DROP CONSTRAINT notes_pkey, ADD PRIMARY KEY (id)")
 
 
 MIGRATIONS = (column_steps.add_column, column_steps.add_and_fill_column, column_steps.drop_column, column_steps.drop_and_add_column,
               column_steps.rename_column, column_steps.swap_columns, column_steps.change_values_by_using, column_steps.change_type,
-              widen_key, replace_key)
+              replace_key)
 
 
 class NotesAdmin(Admin):
