@@ -8,6 +8,7 @@
 #include "client/hybrid/commands/server_option.h"
 #include "client/hybrid/postgres/print.h"
 #include "client/hybrid/postgres/texts.h"
+#include "client/hybrid/projector/targets.h"
 #include "client/hybrid/setup/admission.h"
 #include "client/hybrid/setup/check.h"
 #include "client/hybrid/setup/shared_tables.h"
@@ -61,8 +62,12 @@ absl::Status CompareWithPairs(client::Client& client, const PairConfig& config,
   const absl::StatusOr<SharedTables> shared = SharedTables::Read(records);
   if (!shared.ok()) return shared.status();
   for (const Mapping& mapping : config.mappings) {
-    if (const absl::Status clash = shared->CheckNewcomer(mapping); !clash.ok())
-      found.lacks.push_back({.what = Words(clash), .remedy = "every pair needs items of its own"});
+    absl::Status clash = shared->CheckNewcomer(mapping);
+    if (const api::Table* table = shared->TableOf(mapping))
+      clash.Update(CheckShareable(client, *table, mapping));
+    if (clash.ok()) continue;
+    if (!absl::IsFailedPrecondition(clash)) return clash;
+    found.lacks.push_back({.what = Words(clash), .remedy = "every pair needs items of its own"});
   }
   return absl::OkStatus();
 }

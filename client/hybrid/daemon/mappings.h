@@ -205,7 +205,7 @@ class Mappings {
   absl::Status NoteLostTargets();
   std::vector<Entry*> TakeFindings();
   absl::Status ReadOtherPairs(bool new_pair);
-  absl::Status CheckOtherPairs(const std::vector<Entry*>& entries);
+  absl::Status RefreshOtherPairs(const std::vector<Entry*>& entries);
   void ResumeDrafts();
   absl::Status PrepareTargets(std::vector<Entry*>& changed);
   absl::Status PrepareTable(const std::string& table, const std::vector<api::Table>& known,

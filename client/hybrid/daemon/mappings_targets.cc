@@ -10,6 +10,7 @@
 #include "client/hybrid/daemon/mappings.h"
 #include "client/hybrid/mapping/owners.h"
 #include "client/hybrid/postgres/texts.h"
+#include "client/hybrid/projector/prefixes.h"
 #include "client/hybrid/projector/targets.h"
 
 namespace fastpath::hybrid {
@@ -38,17 +39,19 @@ absl::Status Mappings::ReadOtherPairs(bool new_pair) {
   return status;
 }
 
-absl::Status Mappings::CheckOtherPairs(const std::vector<Entry*>& entries) {
-  const auto check = [&] {
-    absl::Status status;
-    for (const Entry* const entry : entries) status.Update(shared_.CheckNewcomer(entry->mapping));
-    return status;
+// Another pair may have come or left since the start. That matters only to a mapping that gets new
+// keys.
+absl::Status Mappings::RefreshOtherPairs(const std::vector<Entry*>& entries) {
+  const auto settled = [](const Entry* entry) {
+    return entry->record.state == MappingRecord::State::kLive &&
+           entry->record.space == entry->space &&
+           entry->record.prefixes == PrefixesOf(entry->mapping);
   };
-  if (check().ok()) return absl::OkStatus();
-  // The other pair may have left since.
-  if (absl::StatusOr<SharedTables> read = SharedTables::Read(records_); read.ok())
-    shared_ = *std::move(read);
-  return check();
+  if (std::ranges::all_of(entries, settled)) return absl::OkStatus();
+  absl::StatusOr<SharedTables> read = SharedTables::Read(records_);
+  if (!read.ok()) return read.status();
+  shared_ = *std::move(read);
+  return absl::OkStatus();
 }
 
 // After a `drop`, a new slot may wait long for open transactions, and saves must be owed meanwhile.
@@ -80,6 +83,7 @@ absl::Status Mappings::PrepareTargets(std::vector<Entry*>& changed) {
     entry.judged = false;
     changed.push_back(&entry);
   }
+  if (absl::Status read = RefreshOtherPairs(changed); !read.ok()) return read;
   const auto known = client_.ListTables().Wait();
   if (!known.ok()) return ToStatus(known.failure(), "list the tables");
   if (absl::Status noted = recoverable_.Note(config_.mappings, *known); !noted.ok()) return noted;
@@ -127,7 +131,7 @@ absl::Status Mappings::PrepareTable(const std::string& table, const std::vector<
   absl::Status status = recoverable_.Check(table, known);
   for (Entry* const entry : entries) entry->awaits_restore = !status.ok();
   if (status.ok()) status = CheckOwners(rules);
-  if (status.ok()) status = CheckOtherPairs(entries);
+  for (const Entry* const entry : entries) status.Update(shared_.CheckNewcomer(entry->mapping));
   if (status.ok()) status = NoteRestored(table, known);
   if (status.ok()) status = preparations_.Prepare(mappings, known, until);
   if (!absl::IsFailedPrecondition(status) && !absl::IsUnavailable(status)) return status;

@@ -228,6 +228,13 @@ absl::Status PrepareTarget(client::Client& client, const std::vector<BindingPtr>
   return Protect(client, table, {protect.begin(), protect.end()}, may, limit);
 }
 
+absl::Status CheckShareable(client::Client& client, const api::Table& table,
+                            const Mapping& mapping) {
+  const absl::Status status = CheckOnlyPair(client, table, mapping);
+  return !status.ok() || HasDraftsOf(table, mapping) ? status
+                                                     : CheckOwnDrafts(client, table, mapping);
+}
+
 absl::Status ResumeWriteBehind(client::Client& client, const api::Table& table,
                                const Mapping& mapping, const MayChange& current,
                                std::chrono::milliseconds limit) {

@@ -33,6 +33,9 @@ absl::Status ResumeWriteBehind(client::Client& client, const api::Table& table,
                                const Mapping& mapping, const MayChange& current,
                                std::chrono::milliseconds limit);
 
+// FailedPrecondition: the table is or would be fresh, or has drafts, and another pair writes it.
+absl::Status CheckShareable(client::Client& client, const api::Table& table,
+                            const Mapping& mapping);
 absl::Status CheckNotRestoring(const api::Table& table);  // FailedPrecondition.
 absl::StatusOr<bool> HasItems(client::Client& client, const std::string& table);
 

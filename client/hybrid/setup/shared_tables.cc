@@ -9,16 +9,18 @@
 namespace fastpath::hybrid {
 namespace {
 
+bool MayShareKeys(const std::vector<std::string>& one, const std::vector<std::string>& other) {
+  for (size_t i = 0; i < std::min(one.size(), other.size()); ++i) {
+    if (!one[i].starts_with(other[i]) && !other[i].starts_with(one[i])) return false;
+  }
+  return true;
+}
+
 // Mappings of one name share their fences, so each one's sweep removes the other's items.
 bool Clashes(const Mapping& mapping, const api::Table& table, const TableWriter& other) {
   if (other.pair == mapping.pair || other.space != table.space()) return false;
-  if (other.mapping == mapping.name) return true;
-  const std::vector<std::string> own = PrefixesOf(mapping);
-  for (size_t i = 0; i < std::min(own.size(), other.prefixes.size()); ++i) {
-    if (!own[i].starts_with(other.prefixes[i]) && !other.prefixes[i].starts_with(own[i]))
-      return false;
-  }
-  return !mapping.shared_table;
+  return other.mapping == mapping.name ||
+         (!mapping.shared_table && MayShareKeys(PrefixesOf(mapping), other.prefixes));
 }
 
 std::string ClashWords(const Mapping& mapping, const TableWriter& other) {
@@ -49,10 +51,11 @@ const api::Table* SharedTables::TableOf(const Mapping& mapping) const {
 }
 
 // A table that was deleted and restored has another space.
-bool SharedTables::Writes(const Mapping& mapping, const api::Table& table) const {
+bool SharedTables::ClashedBefore(const Mapping& mapping, const TableWriter& other) const {
   return std::ranges::any_of(writers_, [&](const TableWriter& own) {
     if (own.pair != mapping.pair) return false;
-    return own.space == table.space() ||
+    if (own.mapping != other.mapping && !MayShareKeys(own.prefixes, other.prefixes)) return false;
+    return own.space == other.space ||
            (own.mapping == mapping.name &&
             std::ranges::count(tables_, own.space, &api::Table::space) == 0);
   });
@@ -60,9 +63,9 @@ bool SharedTables::Writes(const Mapping& mapping, const api::Table& table) const
 
 absl::Status SharedTables::CheckNewcomer(const Mapping& mapping) const {
   const api::Table* const table = TableOf(mapping);
-  if (table == nullptr || Writes(mapping, *table)) return absl::OkStatus();
+  if (table == nullptr) return absl::OkStatus();
   for (const TableWriter& other : writers_) {
-    if (Clashes(mapping, *table, other))
+    if (Clashes(mapping, *table, other) && !ClashedBefore(mapping, other))
       return absl::FailedPreconditionError(ClashWords(mapping, other));
   }
   return absl::OkStatus();
@@ -73,9 +76,9 @@ absl::StatusOr<std::vector<std::string>> SharedTables::Warnings(
   std::vector<std::string> warnings;
   for (const Mapping& mapping : mappings) {
     const api::Table* const table = TableOf(mapping);
-    if (table == nullptr || !Writes(mapping, *table)) continue;
+    if (table == nullptr) continue;
     for (const TableWriter& other : writers_) {
-      if (!Clashes(mapping, *table, other)) continue;
+      if (!Clashes(mapping, *table, other) || !ClashedBefore(mapping, other)) continue;
       const absl::StatusOr<std::string> active = Records(client, other.pair).ReadActive();
       if (!active.ok()) return active.status();
       if (active->empty()) continue;

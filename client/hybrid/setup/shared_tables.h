@@ -18,15 +18,15 @@ class SharedTables {
   static absl::StatusOr<SharedTables> Read(Records& records);
 
   // FailedPrecondition: the mapping would begin to write such items. A pair that already writes
-  // the table is never refused.
+  // them is never refused.
   absl::Status CheckNewcomer(const Mapping& mapping) const;
   // One for each mapping that already writes such items, while the other pair has an active daemon.
   absl::StatusOr<std::vector<std::string>> Warnings(client::Client& client,
                                                     const std::vector<Mapping>& mappings) const;
+  const api::Table* TableOf(const Mapping& mapping) const;  // Null: it does not exist.
 
  private:
-  const api::Table* TableOf(const Mapping& mapping) const;
-  bool Writes(const Mapping& mapping, const api::Table& table) const;
+  bool ClashedBefore(const Mapping& mapping, const TableWriter& other) const;
 
   std::vector<TableWriter> writers_;
   std::vector<api::Table> tables_;

@@ -166,6 +166,24 @@ class Files(Case):
         self.change(shop, "key = ", "shared_table = true\nkey = ")
         self.assertEqual(self.status()["warnings"], [])
 
+    def test_a_running_pair_does_not_grow_into_the_keys_of_another(self) -> None:
+        self.goods()
+        self.sql("CREATE TABLE $t_bills (LIKE $t INCLUDING ALL); INSERT INTO $t_bills VALUES (1, 'bill', 7)")
+        into, words = 'into = "$t"', f"can overwrite the items of the pair {self.name} "
+        bills, late = fresh_reads.mapping("$t_bills", into), fresh_reads.mapping("$t_late", into)
+        apart = bills.replace("row{", "bill{")
+        billing = self.world.daemon("growing", self.named(apart + late))
+        billing.start()
+        pair.eventually("it writes keys of its own", lambda: billing.said("mapping_live"))
+        self.lead(self.place("shop", PLAIN))
+        self.sql("CREATE TABLE $t_late (LIKE $t INCLUDING ALL)")
+        pair.eventually("the late mapping is refused", lambda: billing.said(words))
+        billing.end()
+        self.change(billing, apart + late, bills)
+        self.assertIn(words, billing.run("check").stdout)
+        self.change(billing, into, f"{into}\nshared_table = true\n{fresh_reads.FRESH}")
+        self.assertIn("fresh reads can have only one", billing.run("check").stdout)
+
     def test_rollouts_and_rollbacks(self):
         self.goods()
         old, new = self.lead(self.place("1", PLAIN)), self.stand_by(self.place("2", FRESH))
