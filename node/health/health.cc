@@ -222,6 +222,10 @@ Health::Reach Health::Survey() const {
 }
 
 std::string Health::WhyUnready() const {
+  // A copy takes the tick, since this may be the first code to run after a pause.
+  const Micros now = env_.clock->Monotonic();
+  if (client::internal::PauseWatch(pauses_).MayBeAbandoned(now, now))
+    return "this node was paused, and refuses writes for a second";
   const Reach reach = Survey();
   const auto as_good = [&](const auto& entry) {
     const peer::Ping& said = entry.second.said;

@@ -104,6 +104,21 @@ TEST_F(SickNodes, LeadersLeaveAStarvedProcessor) {
   ExpectLeft(0, "processor");
 }
 
+TEST_F(SickNodes, ANodeThatWakesIsUnreadyWhileItRefusesWrites) {
+  Begin(Roomy(1, 6));
+  cluster().Freeze(0);
+  RunFor(20 * kSecond);
+  cluster().Thaw(0);
+  int calls = 0;
+  for (int step = 0; step < 30; ++step) {
+    RunFor(kSecond / 10);
+    if (!Ready(0)) continue;
+    ++calls;
+    EXPECT_EQ(Call(0, NewIncrement("k")).status, 200) << step;
+  }
+  EXPECT_GT(calls, 10);
+}
+
 TEST_F(SickNodes, AStarvedNodeIsNamedBesideADeadOne) {
   Begin(Roomy(1, 6));
   cluster().Kill(2, Death::kPower);
