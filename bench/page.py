@@ -243,6 +243,17 @@ def archive(folder: pathlib.Path) -> Iterator[str]:
     yield from Output(folder, "archive").matches(r"^\|.*")
 
 
+def application(folder: pathlib.Path) -> Iterator[str]:
+    output = Output(folder, "application")
+    yield from output.matches(r"^All on .*")
+    yield header("workload", "store", "equal load: p50/p99 ms", "peak per second", "callers' µs", "servers' µs")
+    tables = {lines[0].split("|")[1].strip(): [[cell.strip() for cell in line.split("|")[1:-1]] for line in lines[2:]]
+              for lines in map(str.splitlines, output.matches(r"(?:^\|.*\n)+"))}
+    for workload in output.matches(r"^\| (\w+), full load"):
+        for (way, p50, p99, *_), full in zip(tables[f"{workload}, equal load"], tables[f"{workload}, full load"]):
+            yield row(workload, way, f"{p50.split()[0]}/{p99.split()[0]}", *(short(number(cell)) for cell in full[2:5]))
+
+
 def regions(folder: pathlib.Path) -> Iterator[str]:
     yield from Output(folder, "regions").matches(r"^(?:Two regions .*|\|.*)")
 
@@ -265,7 +276,7 @@ def background(folder: pathlib.Path) -> Iterator[str]:
 
 BLOCKS: dict[str, Callable[[pathlib.Path], Iterator[str]]] = {
     block.__name__.replace("_", "-"): block
-    for block in (machine, versions, ratios, rates, one_reader, mirror, gateway, index_queries, index_writes, size,
+    for block in (machine, application, versions, ratios, rates, one_reader, mirror, gateway, index_queries, index_writes, size,
                   beyond_memory, transactions, contention, pairing, join, join_upkeep, fresh, repository, streams, triggers,
                   archive, regions, background)}
 

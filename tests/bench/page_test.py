@@ -56,6 +56,13 @@ class PageTest(unittest.TestCase):
         self.assertEqual(list(page.ratios(self.folder))[1], "| 64 writes | 1.50 | 2.00 | 4.00 | 0.50 |")
         self.assertIn("| 64 writes | 12,000 (0.50/12.3) | 7,000 (0.50/12.3) | 8,000 ", list(page.rates(self.folder))[1])
 
+    def test_an_application_gets_one_row_for_each_store_and_workload(self):
+        self.keep("application", ["All on 2 cores.", "", "| mix, equal load | p50 ms | p99 ms |", "|---|---|---|",
+                                  "| postgres | 0.50 (0.25) | failed |", "", "| mix, equal load: p50/p99 ms | sale |", "|---|---|", "",
+                                  "| mix, full load | limited | peak | callers | servers |", "|---|---|---|---|---|",
+                                  "| postgres, pool of 8 | none found | 6,543 (3.10) | 120 (0.20) | 95 (0.31) |"])
+        self.assertEqual(list(page.application(self.folder))[2:], ["| mix | postgres | 0.50/failed | 6,540 | 120 | 95.0 |"])
+
     def test_an_item_is_compared_with_sql_on_the_same_servers(self):
         for side, pages, cores, lag_ns in (("sql-alone", 5000, 1.5, 0), ("sql-standbys", 4000, 1.6, 0),
                                            ("item-alone", 20000, 0.4, 3e6), ("item-standbys", 18000, 0.9, 4e6),
