@@ -120,10 +120,18 @@ TEST_F(SharedHosts, AnUpgradeFindsTheCrowdedHostsAndSpreadsThem) {
 TEST_F(SharedHosts, NodesThatStartOnAnotherHostGetOtherReplicas) {
   Found();
   GrowToNine();
-  std::swap(hosts_[0], hosts_[8]);
-  for (const size_t machine : {0, 8}) fleet_->cluster().Restart(machine, Death::kProcess);
+  // Two nodes with the same groups could swap their hosts without harm.
+  const auto first_group = [&](size_t machine) {
+    return fleet_->cluster().StatusOf(machine).replicas(0).group();
+  };
+  const size_t other = first_group(0) != first_group(8) ? 8 : 7;
+  ASSERT_EQ(fleet_->Manage("pause: true").code(), api::OK);
+  std::swap(hosts_[0], hosts_[other]);
+  for (const size_t machine : {size_t{0}, other})
+    fleet_->cluster().Restart(machine, Death::kProcess);
   fleet_->RunFor(2 * kSecond);
   EXPECT_THAT(Problems(), Contains(HasSubstr("would stop")));
+  ASSERT_EQ(fleet_->Manage("pause: false").code(), api::OK);
   fleet_->Settle(9);
   ExpectAnyHostMayFail();
 }
