@@ -63,6 +63,7 @@ struct Group::Impl : std::enable_shared_from_this<Group::Impl> {
   Index applied;    // The effects of the entries through here can be read.
   Index persisted;  // The state is durable through here, as the owner has reported.
   bool failed = false;
+  bool pumping = false;
   bool dirty = false;  // The hook `dirty` was called, and Pump() has not run since.
 
   // Writes in flight, in call order, with the messages to send once each is durable.
@@ -99,7 +100,9 @@ void Group::Impl::MarkDirty() {
 // Hooks and inline completions may cause new output, so one Take() is not enough.
 void Group::Impl::Pump() {
   dirty = false;
+  const bool nested = std::exchange(pumping, true);
   while (!failed && !installing && raft.HasOutput()) Process(raft.Take());
+  pumping = nested;
 }
 
 // Performs one Output. The leader's appends leave before its own write starts, so that all disks
@@ -345,7 +348,9 @@ Group::Group(Options options, InitialState initial, Ports ports, Hooks hooks)
     : impl_(std::make_shared<Impl>(std::move(options), std::move(initial), ports,
                                    std::move(hooks))) {}
 
-Group::~Group() = default;
+Group::~Group() {
+  FASTPATH_CHECK(!impl_->pumping && impl_.use_count() == 1, "group: destroyed by its own hook");
+}
 
 void Group::Step(Message message) {
   if (impl_->failed || impl_->installing) return;

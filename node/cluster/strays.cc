@@ -30,9 +30,12 @@ void Strays::Tick() {
   }
 }
 
+// A leader that leaves learns so from its log. Its answer to itself would come from inside the
+// replica, and must not destroy that.
 void Strays::Ask(raft::GroupId group, raft::ReplicaId id) {
   const raft::NodeId leader = directory_->LeaderOf(group);
-  if (leader == 0 || !asking_.insert(group).second) return;
+  if (leader == 0 || leader == env_.identity->node) return;
+  if (!asking_.insert(group).second) return;
   peer::Call call;
   call.mutable_members()->set_group(group);
   auto answered = [this, group, id](absl::StatusOr<peer::Answer> answer) {

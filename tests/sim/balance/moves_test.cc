@@ -35,6 +35,20 @@ TEST(Moves, FiveNodesThatStartTogetherShareEvenly) {
   ExpectAllIsWell(fleet);
 }
 
+// With slow disks, the map omits the leader before its last entry is committed.
+TEST(Moves, LeadersOutliveTheEntryThatRemovesThem) {
+  Scenario scenario = Machines(2, 32);
+  scenario.replication_factor = 1;
+  scenario.disk_max = 100'000;
+  Fleet fleet(scenario, 1);
+  fleet.Join(1);
+  fleet.Settle(2);
+  ASSERT_EQ(fleet.SetState(1, State::DRAINING).code(), api::OK);
+  fleet.Settle(2);
+  EXPECT_EQ(fleet.ShareOf(1).replicas(), 0u);
+  ExpectNoProblems(fleet);
+}
+
 // FASTPATH_LARGE=1: 100 nodes and 1,000 groups, which takes minutes.
 TEST(Moves, ManyNodesJoinAndNoCopyIsInVain) {
   const bool large = std::getenv("FASTPATH_LARGE") != nullptr;
