@@ -82,11 +82,18 @@ bool ItemQueue::MayGo(Waiter& waiter) const {
   return true;
 }
 
-bool ItemQueue::Overdue(const Waiter& waiter, Micros now) const {
+// A waiter keeps other items meanwhile. So after one wait in vain, nobody awaits that holder again.
+bool ItemQueue::Overdue(const Waiter& waiter, Micros now) {
   if (waiter.request.until <= now) return true;
-  if (!waiter.waits() || now - waiter.entered < kItemWaitLimit_us) return false;
+  const bool long_wait = now - waiter.entered >= kItemWaitLimit_us;
+  if (!waiter.waits() || (!long_wait && silent_holders_.empty())) return false;
   if (!HeldByOther(waiter.request, waiter.blocked_at)) return false;  // Older waits end first.
-  return now - lines_.at(waiter.request.items[waiter.blocked_at]).advanced_at >= kItemWaitLimit_us;
+  const std::string& item = waiter.request.items[waiter.blocked_at];
+  const partition::Lock* lock = LockOn(item, /*also_shared=*/true);
+  if (!long_wait || now - lines_.at(item).advanced_at < kItemWaitLimit_us)
+    return lock != nullptr && silent_holders_.contains(lock->id);
+  if (lock != nullptr) silent_holders_.insert(lock->id);
+  return true;
 }
 
 // ---------------------------------------------------------------- coming and going
@@ -228,6 +235,7 @@ void ItemQueue::Close() {
   }
   waiting_bytes_ = 0;
   lines_.clear();
+  silent_holders_.clear();
   for (auto& [index, task] : std::exchange(after_apply_, {})) task();
   Run(std::move(ready));
 }
@@ -245,6 +253,7 @@ void ItemQueue::Releasing(const std::string& id) {
 }
 
 void ItemQueue::HolderAdvances(const std::string& id) {
+  silent_holders_.erase(id);
   if (lines_.empty()) return;
   if (const auto* names = hooks_.locks().KeysOf(id)) {
     for (const std::string& name : *names) {

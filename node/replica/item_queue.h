@@ -137,7 +137,7 @@ class ItemQueue {
 
   const partition::Lock* LockOn(const std::string& item, bool also_shared) const;
   bool HeldByOther(const Request& request, size_t item) const;
-  bool Overdue(const Waiter& waiter, Micros now) const;
+  bool Overdue(const Waiter& waiter, Micros now);
   bool HoldsAlready(const Request& request) const;
   bool MayGo(Waiter& waiter) const;
   void Join(Waiter waiter);
@@ -165,6 +165,7 @@ class ItemQueue {
   // Claims that end with this batch, and their numbers of checks.
   std::vector<std::pair<std::vector<std::string>, size_t>> applying_;
   absl::flat_hash_map<std::string, raft::Index> releasing_;
+  std::set<std::string> silent_holders_;                  // A request has waited for each in vain.
   std::deque<std::pair<raft::Index, Task>> after_apply_;  // By index.
   raft::Index applied_ = 0;
   Micros crowded_until_ = 0;

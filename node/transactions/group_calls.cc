@@ -1,6 +1,7 @@
 #include "node/transactions/group_calls.h"
 
 #include <algorithm>
+#include <string>
 #include <utility>
 
 namespace fastpath::node {
@@ -58,6 +59,17 @@ bool GroupCalls::Silent(raft::GroupId group) const {
          now - found->second.last < kFailuresLapse_us;
 }
 
+// Tells a long wait for items from a silent group. This step changes nothing, but needs the log.
+void GroupCalls::Probe(raft::GroupId group) {
+  peer::Call call;
+  call.mutable_transact_step()->set_group(group);
+  command::Transact& step = *call.mutable_transact_step()->mutable_transact();
+  step.set_id(std::string(partition::kTransactIdBytes, '\0'));
+  step.mutable_resolve();
+  Call(group, std::move(call), env_.clock->Monotonic() + kTryTimeout_us,
+       [](const absl::StatusOr<peer::Answer>&) {});
+}
+
 void GroupCalls::Try(std::shared_ptr<Pending> pending) {
   const Micros now = env_.clock->Monotonic();
   const raft::NodeId leader = directory_->LeaderOf(pending->group);
@@ -96,7 +108,9 @@ void GroupCalls::Heard(const std::shared_ptr<Pending>& pending,
   }
   const Micros now = env_.clock->Monotonic();
   Failures& failures = failures_[pending->group];
-  failures = {now - failures.last < kFailuresLapse_us ? failures.first : now, now};
+  const bool first = failures.last == 0 || now - failures.last >= kFailuresLapse_us;
+  failures = {first ? now : failures.first, now};
+  if (first && pending->in_doubt && TurnIn(pending->call) != nullptr) Probe(pending->group);
   if (now + pending->pause >= pending->deadline) {
     return std::move(pending->done)(absl::DeadlineExceededError("the group's leader is silent"));
   }

@@ -57,6 +57,7 @@ class GroupCalls {
     Micros first = 0;
     Micros last = 0;
   };
+  void Probe(raft::GroupId group);
   void Try(std::shared_ptr<Pending> pending);
   void Heard(const std::shared_ptr<Pending>& pending, absl::StatusOr<peer::Answer> answer);
 

@@ -260,6 +260,53 @@ TEST_P(Contention, ASilentGroupHoldsNoItemOfAnother) {
   EXPECT_EQ(Count(product), -std::ssize(buyer.took));
 }
 
+// Group 3 has locked `held_`, and tells nobody its decision.
+class SilentDecider : public Contention {
+ protected:
+  SilentDecider() {
+    MeddleWithCalls(fabric(), [this](HostId from, HostId, peer::Call& call) {
+      const bool tells = from == cluster().host(2) && call.transact_step().transact().has_resolve();
+      if (silent_ && (tells || call.transact_state().group() == 3)) call.Clear();
+    });
+    NewTeller(2).Begin(TransactWrite({TransactPut(NewKeyIn(3), "x"), TransactPut(held_, "x")}),
+                       Target::Key(), kSecond);
+    RunFor(kSecond / 10);
+  }
+  api::Request CartWith(const std::string& product) {
+    return TransactWrite(
+        {TransactPut(NewKeyIn(2), "x"), TransactPut(held_, "y"), TransactPut(product, "y")});
+  }
+
+  const std::string held_ = NewKeyIn(1);
+  bool silent_ = true;
+};
+
+TEST_F(SilentDecider, DelaysFurtherItemsOnlyOnce) {
+  const std::string product = NewKeyIn(1);
+  Crowd& stuck = Start(4, [&](int) { return CartWith(product); });
+  RunFor(3 * kSecond);
+  Crowd& buyer = Start(1, [&](int) {
+    return TransactWrite({TransactPut(NewKeyIn(2), "x"), TransactPut(product, "z")});
+  });
+  StopAfter(2 * kSecond);
+  ASSERT_EQ(buyer.FirstFailure(), "");
+  EXPECT_LT(buyer.Percentile(100), kSecond / 5);
+  EXPECT_TRUE(stuck.took.empty());
+  silent_ = false;
+  RunFor(2 * kSecond);
+  EXPECT_TRUE(Works(Ask(CartWith(product))));
+}
+
+TEST_F(SilentDecider, MakesNoOtherGroupLookSilent) {
+  const std::string product = NewKeyIn(3);
+  Start(1, [&](int) { return CartWith(product); });
+  RunFor(kSecond);
+  Crowd& writer = Start(1, [&](int) { return Put(product, "z"); });
+  StopAfter(0);
+  EXPECT_EQ(writer.FirstFailure(), "");
+  EXPECT_EQ(cluster().Sum(&node::Metrics::transactions_gave_way), 0u);
+}
+
 TEST_P(Contention, AShortTimeoutBuysNoBetterPlace) {
   const std::string product = NewKeyIn(1);
   const auto sale = [&](int) { return Sale(product, false); };
