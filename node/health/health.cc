@@ -161,9 +161,10 @@ bool Health::Barred() const {
 }
 
 void Health::Shed() {
-  avoided_ = limping_.verdict() || vitals_.stalled();
+  const bool slow = limping_.verdict() || vitals_.stalled();
+  avoided_ = slow || env_.disk_full();  // A full follower may drop entries.
   const bool sheds = vitals_.stalled() || PartlyCutOff() ||
-                     ((avoided_ || Barred()) && !IsOnlyBridge(pings_, *env_.transport));
+                     ((slow || Barred()) && !IsOnlyBridge(pings_, *env_.transport));
   env_.transport->SayShedding(sheds);
   if (!sheds) return;
   for (const auto& [group, replica] : parts_.shard->replicas()) {

@@ -136,6 +136,14 @@ TEST_F(Latency, AHotKeyOfABusyGroupStaysSpreadOrLocal) {
   }
 }
 
+TEST_F(Latency, EventualReadsLeaveAFullDisk) {
+  Begin(/*zones=*/true, 1);
+  cluster().FillDisk(0);
+  RunFor(5 * kSecond);
+  const Work get = [](const std::string& key) { return Requests{Get(kTable, key, true)}; };
+  EXPECT_LE(Percentile("eventual", 99, get), 3000);
+}
+
 TEST_F(Latency, ASilentLeaderCostsAnEventualReadNoTimeout) {
   Begin(/*zones=*/false, 1);
   Time({Put("key", "x")});
