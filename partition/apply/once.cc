@@ -1,8 +1,10 @@
 #include "partition/apply/once.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "partition/apply/write.h"
 #include "partition/commands/command_version.h"
 #include "partition/commands/limits.h"
 #include "partition/rows/require.h"
@@ -10,6 +12,10 @@
 namespace fastpath::partition {
 
 namespace {
+
+// Part of command version 26: replicas must agree on these constants.
+constexpr size_t kSmallAnswerBytes = 1024;
+constexpr Stamp kSmallAnswersLead = 5 * kMicrosPerSecond;
 
 bool UsesAnswers(const ChunkStep& step, const SessionParts& session) {
   return step.version >= kAnswerVersion && step.answers.has_value() &&
@@ -28,6 +34,30 @@ bool MayReturnItem(const ChunkStep& step) {
   const command::Write& write = step.command->write();
   return step.command->has_transact() || Returns(write.put()) || Returns(write.update()) ||
          Returns(write.delete_());
+}
+
+// An answer's size is known only after the write.
+bool LooksSmall(const ChunkStep& step) {
+  const command::Write& write = step.command->write();
+  if (write.ByteSizeLong() > kSmallAnswerBytes) {
+    return false;
+  }
+  const api::Update& update = write.update();
+  const bool only_changes =
+      update.return_values() == api::UPDATED_NEW && !update.return_item_on_failure();
+  return only_changes || !AsksForItem(*step.table, write) || !step.cell->VisibleAt(step.stamp) ||
+         step.cell->SizeBytes() <= kSmallAnswerBytes;
+}
+
+bool LacksRoomForAnswer(const GroupState& state, const ChunkStep& step) {
+  const auto full = [&](Stamp at) {
+    return state.answers.Full(step.table->space(), at, step.version);
+  };
+  if (!MayReturnItem(step) || !full(step.stamp)) {
+    return false;
+  }
+  const Stamp left = kAnswerGeneration - 1 - step.stamp % kAnswerGeneration;
+  return full(step.stamp + std::min(left, kSmallAnswersLead)) || !LooksSmall(step);
 }
 
 absl::Status TakeOutcome(std::string_view encoded, ChunkStep& step) {
@@ -88,8 +118,7 @@ absl::Status OnceWithoutRecord(GroupState& state, Chunk& chunk, ChunkStep& step,
       return execute(state, chunk, step);
     }
     Refuse(*step.outcome, api::SESSION_LIMIT, "the group remembers its limit of answers");
-  } else if (MayReturnItem(step) &&
-             state.answers.Full(step.table->space(), step.stamp, step.version)) {
+  } else if (LacksRoomForAnswer(state, step)) {
     Refuse(*step.outcome, api::SESSION_LIMIT,
            absl::StrCat("writes to table ", step.table->name(),
                         " have returned too many large items; try again in a minute, or without "

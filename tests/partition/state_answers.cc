@@ -43,6 +43,19 @@ class StateAnswers : public ::testing::Test {
     group_.replica->Flush();
     group_.replica->Crash();
   }
+  void SetReturned(uint64_t bytes) {
+    const uint64_t generation = Start(1) / kAnswerGeneration;
+    std::string ledger(1, '\1');
+    for (const uint64_t parity : {0, 1}) {
+      raft::PutVarint(ledger, generation % 2 == parity ? generation + 1 : 0);
+    }
+    raft::PutVarint(ledger, kSpace);
+    raft::PutVarint(ledger, bytes);
+    storage::WriteBatch batch;
+    batch.Put(storage::GroupKey(1, storage::GroupRow::kAnswers), ledger);
+    group_.replica->Write(std::move(batch));
+    Restart();
+  }
   // Applies the rest of the log, and returns how many of its commands were refused.
   size_t Refused() {
     group_.replica->outcomes.clear();
@@ -213,17 +226,7 @@ TEST_F(StateAnswers, LargeAnswersToShortLivedClientsStopNoWrite) {
 
 TEST_F(StateAnswers, ATableThatHasReturnedItsLimitOfItemsStopsOnlyItself) {
   const std::string first = Answer(Count(Try(1), api::ALL_NEW));
-  const uint64_t generation = Start(1) / kAnswerGeneration;
-  std::string ledger(1, '\1');
-  for (const uint64_t parity : {0, 1}) {
-    raft::PutVarint(ledger, generation % 2 == parity ? generation + 1 : 0);
-  }
-  raft::PutVarint(ledger, kSpace);
-  raft::PutVarint(ledger, kAnswerItemsLimitBytes / 2);
-  storage::WriteBatch batch;
-  batch.Put(storage::GroupKey(1, storage::GroupRow::kAnswers), ledger);
-  group_.replica->Write(std::move(batch));
-  Restart();
+  SetReturned(kAnswerItemsLimitBytes / 2);
 
   const command::Outcome refused = group_.Run(Count(Try(3), api::UPDATED_NEW));
   EXPECT_EQ(refused.code(), api::SESSION_LIMIT);
@@ -244,6 +247,15 @@ TEST_F(StateAnswers, ATableThatHasReturnedItsLimitOfItemsStopsOnlyItself) {
   group_.log.Append(Count(Try(7), api::UPDATED_NEW));
   EXPECT_EQ(Refused(), 0u);
   EXPECT_EQ(Counted(), 6);
+}
+
+TEST_F(StateAnswers, SmallAnswersPassWhileLargeOnesArePaced) {
+  group_.Run(Count(Try(1), api::ALL_NEW));
+  SetReturned(kAnswerItemsLimitBytes / 4 + kAnswerItemsLimitBytes / 80);
+  EXPECT_EQ(group_.Run(Count(Try(2), api::ALL_NEW)).code(), api::OK);
+  group_.Run(PutOf(I({{"pk", S("hot")}, {"text", S(std::string(10'000, 'x'))}})));
+  EXPECT_EQ(group_.Run(Count(Try(3), api::ALL_NEW)).code(), api::SESSION_LIMIT);
+  EXPECT_EQ(group_.Run(Count(Try(4), api::UPDATED_NEW)).code(), api::OK);
 }
 
 TEST_F(StateAnswers, LargeAnswersOfTransactionsStopNoWrite) {
