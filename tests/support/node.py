@@ -159,6 +159,8 @@ class NodeProcess:
     def end(self, how=signal.SIGTERM):
         """Sends the signal if the node runs, and waits for its end."""
         if self.process:
+            if self.process.returncode is None and self.process.poll() is not None:
+                print(f"{self.log_file}: the node had ended with {self.process.returncode}:\n{self.log()[-6000:]}", flush=True)
             self.process.send_signal(how)
             self.process.wait()
 
