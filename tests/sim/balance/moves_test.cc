@@ -35,18 +35,26 @@ TEST(Moves, FiveNodesThatStartTogetherShareEvenly) {
   ExpectAllIsWell(fleet);
 }
 
-// With slow disks, the map omits the leader before its last entry is committed.
+// The map already omits the leader. Then it learns in one batch that it still leads, and has left.
 TEST(Moves, LeadersOutliveTheEntryThatRemovesThem) {
-  Scenario scenario = Machines(2, 32);
-  scenario.replication_factor = 1;
-  scenario.disk_max = 100'000;
-  Fleet fleet(scenario, 1);
-  fleet.Join(1);
-  fleet.Settle(2);
-  ASSERT_EQ(fleet.SetState(1, State::DRAINING).code(), api::OK);
-  fleet.Settle(2);
-  EXPECT_EQ(fleet.ShareOf(1).replicas(), 0u);
-  ExpectNoProblems(fleet);
+  for (uint64_t seed = 1; seed <= 8; ++seed) {
+    Scenario scenario = Roomy(seed, 1, 2);
+    scenario.replication_factor = 1;
+    Fleet fleet(scenario, 1);
+    fleet.Join(1);
+    const node::Node& first = *fleet.cluster().process(0);
+    const auto omitted = [&](const auto& entry) { return first.directory().Omits(*entry.second); };
+    while (std::ranges::none_of(first.shard().replicas(), omitted)) {
+      ASSERT_TRUE(fleet.loop().RunOne() && fleet.loop().Now() < 60 * kSecond);
+    }
+    for (const size_t node : {1, 0}) {
+      fleet.cluster().Freeze(node);
+      fleet.RunFor(150'000);
+      fleet.cluster().Thaw(node);
+    }
+    Fleet::ExpectEven(fleet.Settle(2));
+    ExpectConsistent(fleet);
+  }
 }
 
 // FASTPATH_LARGE=1: 100 nodes and 1,000 groups, which takes minutes.

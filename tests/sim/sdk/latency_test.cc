@@ -141,7 +141,9 @@ TEST_F(Latency, EventualReadsLeaveAFullDisk) {
   cluster().FillDisk(0);
   RunFor(5 * kSecond);
   const Work get = [](const std::string& key) { return Requests{Get(kTable, key, true)}; };
+  const uint64_t before = ReadsOf(0);
   EXPECT_LE(Percentile("eventual", 99, get), 3000);
+  EXPECT_LT(ReadsOf(0) - before, 10u);
 }
 
 TEST_F(Latency, ASilentLeaderCostsAnEventualReadNoTimeout) {
