@@ -90,6 +90,12 @@ class Shell:
             raise AssertionError(f"these lines ended with {self.bash.wait()}:\n{lines}\n{self.said()}")
         return self.said()[before:]
 
+    def json_of(self, command: str) -> dict[str, object]:
+        """The log also has the lines of background jobs."""
+        file = self.log.with_name("answer.json")
+        self.run(f"fastpath --json {command} >{shlex.quote(str(file))} || true")
+        return dict(json.loads(file.read_bytes()))
+
     def repeat(self, lines: str, until: str) -> None:
         node.eventually(self.said, lambda: re.search(until, self.run(f"{lines.strip()} || true"), re.M), interval_s=0.3)
 
@@ -210,7 +216,7 @@ class Moving(MirrorTest):
         shell.run(f"export TF_REATTACH_PROVIDERS={shlex.quote(json.dumps({source: address}))}")
         self.assertIn("0 added, 1 changed, 0 destroyed", shell.run(commands))
         shell.bash.kill()
-        self.assertTrue(json.loads(self.shell.run("fastpath --json table describe orders"))["deletion_protection"])
+        self.assertTrue(self.shell.json_of("table describe orders")["deletion_protection"])
 
     def start_handlers(self) -> None:
         (self.here / "node_modules").symlink_to(PACKAGES / "node_modules")
@@ -225,7 +231,7 @@ class Moving(MirrorTest):
         return self.old.cluster.fastpath("stream", "tail", "orders", "--from-start", "--no-follow").splitlines()
 
     def clean_up(self) -> None:
-        self.assertEqual(json.loads(self.shell.run("fastpath --json mirror status orders || true"))["gaps"], 0)
+        self.assertEqual(self.shell.json_of("mirror status orders")["gaps"], 0)
         self.shell.run(CLEAN_UP)
         self.check_items(self.ledger, self.old, self.new)
         self.assertEqual(self.cluster.fastpath("--key-file", self.here / "admin.key", "export", "--quiet", "fastpath_mirrors", "-"), "")
