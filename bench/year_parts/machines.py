@@ -38,6 +38,7 @@ class Machines:
         self._first_hosts = list(self.hosts)
         self._etc = self.folder / self.hosts[0] / "etc/fastpath"
         self.ca_file = os.environ["FASTPATH_TLS_CA"] = os.environ["NODE_EXTRA_CA_CERTS"] = str(self._etc / "authority/ca.crt")
+        stack.callback(os.environ.pop, "NODE_EXTRA_CA_CERTS")  # Node.js would warn that the file is gone.
         self._place.environment.update(
             PATH=f"{pathlib.Path(__file__).with_name('stand_ins')}:{self._place.environment['PATH']}", FASTPATH_MEMORY_SHARE="1/6",
             SHIM=str(programs() / "libfastpath_disk_shim.so"), FASTPATH_TLS_CA=self.ca_file, FASTPATH_KEY_FILE=str(self._etc / "admin.key"))

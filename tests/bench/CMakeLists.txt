@@ -19,7 +19,8 @@ if(FASTPATH_BENCH)
 
   add_test(NAME bench_year COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/year_test.py)
   set_tests_properties(bench_year PROPERTIES TIMEOUT 2400 LABELS "slow;rocksdb" ENVIRONMENT "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>")
-  fastpath_heavy_suite(bench_year)
+  # Its calls arrive at a fixed rate, so they would fail for lack of processor time beside other suites.
+  set_tests_properties(bench_year PROPERTIES RUN_SERIAL ON)
   fastpath_needs(bench_year PROGRAMS fastpath-pair fastpath-year-caller libfastpath_disk_shim.so PACKAGES system haproxy prometheus)
 endif()
 
