@@ -82,18 +82,17 @@ bool ItemQueue::MayGo(Waiter& waiter) const {
   return true;
 }
 
-// A waiter keeps other items meanwhile. So after one wait in vain, nobody awaits that holder again.
-bool ItemQueue::Overdue(const Waiter& waiter, Micros now) {
+bool ItemQueue::Overdue(const Waiter& waiter, Micros now) const {
   if (waiter.request.until <= now) return true;
   const bool long_wait = now - waiter.entered >= kItemWaitLimit_us;
   if (!waiter.waits() || (!long_wait && silent_holders_.empty())) return false;
   if (!HeldByOther(waiter.request, waiter.blocked_at)) return false;  // Older waits end first.
   const std::string& item = waiter.request.items[waiter.blocked_at];
-  const partition::Lock* lock = LockOn(item, /*also_shared=*/true);
-  if (!long_wait || now - lines_.at(item).advanced_at < kItemWaitLimit_us)
-    return lock != nullptr && silent_holders_.contains(lock->id);
-  if (lock != nullptr) silent_holders_.insert(lock->id);
-  return true;
+  const auto silent = [this](const std::string&, const partition::Lock& lock) {
+    return silent_holders_.contains(lock.id);
+  };
+  return (long_wait && now - lines_.at(item).advanced_at >= kItemWaitLimit_us) ||
+         (!silent_holders_.empty() && hooks_.locks().Find(item, silent) != nullptr);
 }
 
 // ---------------------------------------------------------------- coming and going

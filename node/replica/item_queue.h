@@ -98,6 +98,8 @@ class ItemQueue {
   void Releasing(const std::string& id);
   // Its coordinator is at work, so the lines of its items do not stand still.
   void HolderAdvances(const std::string& id);
+  // Nobody waits for it until it advances again, since waiters keep their other items.
+  void HolderIsSilent(const std::string& id) { silent_holders_.insert(id); }
   void Withdraw(const std::string& id);
   void Applied(raft::Index index);
   void Advance();  // Lets all go whose turn has come.
@@ -137,7 +139,7 @@ class ItemQueue {
 
   const partition::Lock* LockOn(const std::string& item, bool also_shared) const;
   bool HeldByOther(const Request& request, size_t item) const;
-  bool Overdue(const Waiter& waiter, Micros now);
+  bool Overdue(const Waiter& waiter, Micros now) const;
   bool HoldsAlready(const Request& request) const;
   bool MayGo(Waiter& waiter) const;
   void Join(Waiter waiter);
@@ -165,7 +167,7 @@ class ItemQueue {
   // Claims that end with this batch, and their numbers of checks.
   std::vector<std::pair<std::vector<std::string>, size_t>> applying_;
   absl::flat_hash_map<std::string, raft::Index> releasing_;
-  std::set<std::string> silent_holders_;                  // A request has waited for each in vain.
+  std::set<std::string> silent_holders_;
   std::deque<std::pair<raft::Index, Task>> after_apply_;  // By index.
   raft::Index applied_ = 0;
   Micros crowded_until_ = 0;

@@ -177,6 +177,7 @@ class Replica final : public raft::StateMachine {
   // If the queue is crowded, keeps a place for this Commit until it comes, or until EndRead.
   void Reserve(const command::Transact& commit, partition::Stamp since, Micros until);
   void HolderAdvances(const std::string& id) { queue_.HolderAdvances(id); }
+  void HolderIsSilent(const std::string& id) { queue_.HolderIsSilent(id); }
   // Refuses the transaction's step at once if it still waits for its items.
   void Withdraw(const std::string& id) { queue_.Withdraw(id); }
   // Proposes a command that holds a Merge. It is read during the call only. The caller repeats it

@@ -9,7 +9,6 @@ namespace {
 
 constexpr Micros kTryTimeout_us = 1'000'000;
 constexpr Micros kGroupCallPause_us = 5'000;
-constexpr Micros kSilentAfter_us = 250'000;
 constexpr Micros kFailuresLapse_us = 2 * kTryTimeout_us;
 constexpr Micros kPauseLimit_us = 100'000;
 
@@ -51,12 +50,11 @@ void GroupCalls::Call(raft::GroupId group, peer::Call call, Micros deadline, Ans
   Try(std::move(pending));
 }
 
-bool GroupCalls::Silent(raft::GroupId group) const {
+bool GroupCalls::Silent(raft::GroupId group, Micros for_us) const {
   const auto found = failures_.find(group);
   if (found == failures_.end()) return false;
   const Micros now = env_.clock->Monotonic();
-  return now - found->second.first > kSilentAfter_us &&
-         now - found->second.last < kFailuresLapse_us;
+  return now - found->second.first > for_us && now - found->second.last < kFailuresLapse_us;
 }
 
 // Tells a long wait for items from a silent group. This step changes nothing, but needs the log.

@@ -35,6 +35,8 @@ inline peer::Turn TurnOf(partition::Stamp since, Micros time_left) {
 
 class GroupCalls {
  public:
+  static constexpr Micros kSilentAfter_us = 250'000;
+
   GroupCalls(const Environment& environment, Directory* directory)
       : env_(environment), directory_(directory) {}
 
@@ -48,8 +50,8 @@ class GroupCalls {
   // REFUSED or OUTDATED, or with DeadlineExceeded. A refusal is UNAVAILABLE instead if an earlier
   // try may have taken effect. OUTDATED says nothing about earlier tries.
   void Call(raft::GroupId group, peer::Call call, Micros deadline, Answered done);
-  // Calls to the group keep failing, and none has been answered for a while.
-  bool Silent(raft::GroupId group) const;
+  // Calls to the group keep failing, and none has been answered for so long.
+  bool Silent(raft::GroupId group, Micros for_us = kSilentAfter_us) const;
 
  private:
   struct Pending;

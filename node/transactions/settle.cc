@@ -51,6 +51,9 @@ void Settler::AskForWaiter(raft::GroupId group, const Holder& holder, const Rank
     Replica* replica = settled == Settled::kPending ? shard_->Find(group) : nullptr;
     if (replica != nullptr && replica->serving()) replica->HolderAdvances(id);
   };
+  const auto decider = calls_->GroupOf(holder.place);
+  if (decider && calls_->Silent(*decider, kItemWaitLimit_us))
+    shard_->Find(group)->HolderIsSilent(holder.id);
   Settle(group, {holder}, std::move(heard), &waiter);
 }
 

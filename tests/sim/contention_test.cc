@@ -1,5 +1,6 @@
 // Many callers want the same items (node/DESIGN.md "Waiting for items"). All times are simulated.
 #include <algorithm>
+#include <array>
 #include <cstdio>
 #include <deque>
 #include <functional>
@@ -260,7 +261,7 @@ TEST_P(Contention, ASilentGroupHoldsNoItemOfAnother) {
   EXPECT_EQ(Count(product), -std::ssize(buyer.took));
 }
 
-// Group 3 has locked `held_`, and tells nobody its decision.
+// Group 3 has locked `held_`, and tells nobody its decisions.
 class SilentDecider : public Contention {
  protected:
   SilentDecider() {
@@ -268,23 +269,29 @@ class SilentDecider : public Contention {
       const bool tells = from == cluster().host(2) && call.transact_step().transact().has_resolve();
       if (silent_ && (tells || call.transact_state().group() == 3)) call.Clear();
     });
-    NewTeller(2).Begin(TransactWrite({TransactPut(NewKeyIn(3), "x"), TransactPut(held_, "x")}),
-                       Target::Key(), kSecond);
+    for (uint64_t seed = 2; std::string & held : held_) {
+      held = NewKeyIn(1);
+      NewTeller(seed++).Begin(
+          TransactWrite({TransactPut(NewKeyIn(3), "x"), TransactPut(held, "x")}), Target::Key(),
+          kSecond);
+    }
     RunFor(kSecond / 10);
   }
   api::Request CartWith(const std::string& product) {
-    return TransactWrite(
-        {TransactPut(NewKeyIn(2), "x"), TransactPut(held_, "y"), TransactPut(product, "y")});
+    return TransactWrite({TransactPut(NewKeyIn(2), "x"),
+                          TransactPut(held_[carts_++ % held_.size()], "y"),
+                          TransactPut(product, "y")});
   }
 
-  const std::string held_ = NewKeyIn(1);
+  std::array<std::string, 6> held_;
+  size_t carts_ = 0;
   bool silent_ = true;
 };
 
 TEST_F(SilentDecider, DelaysFurtherItemsOnlyOnce) {
   const std::string product = NewKeyIn(1);
-  Crowd& stuck = Start(4, [&](int) { return CartWith(product); });
-  RunFor(3 * kSecond);
+  Crowd& stuck = Start(1, [&](int) { return CartWith(product); });
+  RunFor(4 * kSecond);
   Crowd& buyer = Start(1, [&](int) {
     return TransactWrite({TransactPut(NewKeyIn(2), "x"), TransactPut(product, "z")});
   });
