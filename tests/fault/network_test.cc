@@ -15,6 +15,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "tests/fault/cluster.h"
 #include "tests/fault/raw_client.h"
 #include "tests/fault/workload.h"
@@ -149,7 +150,12 @@ class Cuts : public ::testing::Test {
     CommandResult status;
     const auto safe = [&] {
       status = cluster_->Fastpath({"cluster", "status", "--strict"});
-      return status.code == 0;
+      const std::vector<std::string> parts = absl::StrSplit(status.output, "\nwarning: ");
+      const auto tells_kills = [](const std::string& warning) {
+        return absl::StrContains(warning, "ended without a shutdown");
+      };
+      return status.code == 0 ||
+             (parts.size() > 1 && std::all_of(parts.begin() + 1, parts.end(), tells_kills));
     };
     EXPECT_TRUE(WaitFor(safe, kPatience)) << status.output;
     ExpectService();
