@@ -70,6 +70,7 @@ void Stage::SpreadZones() {
     for (PlaceId other = 0; other < PlaceOfZone(zone); ++other)
       fabric.SetDistance(PlaceOfZone(zone), other, static_cast<Micros>(random_.Below(55'000)));
   }
+  region().Restart();  // Running nodes would rightly say that their links have become slow.
 }
 
 Shape Stage::DrawShape(bool is_home) {
