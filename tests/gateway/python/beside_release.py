@@ -6,6 +6,8 @@ A release has faults that today's tests find. So a failure counts only if the sa
 """
 
 import os
+import pathlib
+import re
 import signal
 import subprocess
 import sys
@@ -15,6 +17,7 @@ import harness
 from upgrading import chosen_tests
 
 TEST_LIMIT_S = 120  # A test may wait for ever for something that the release lacks.
+EXCUSED_LIMIT = 200
 PASSED = "passed: "
 
 
@@ -44,8 +47,18 @@ def is_stated_limit(version: int, test: unittest.TestCase, why: str) -> bool:
     return version < 20 and test.id().endswith("test_random_conditions_agree_with_python") and "Invalid NextToken" in why
 
 
+def start_cluster(version: int) -> None:
+    """A failure here must end the run. Within the tests it would be excused, since the release alone has it too."""
+    if version < 20:  # That release has one thread for its gateway.
+        older = pathlib.Path(os.environ["FASTPATH_BIN"], "node.toml")
+        older.write_text(re.sub(r"(?m)^threads = .*", "", harness.Cluster.config.read_text(encoding="utf-8")), encoding="utf-8")
+        harness.Cluster.config = older
+    harness.cluster()
+
+
 def main() -> int:
     version, *names = sys.argv[1:]
+    start_cluster(int(version))
     signal.signal(signal.SIGALRM, give_up)
     chosen = harness.support.parts.cases_of(chosen_tests(int(version), names, long=True))
     tests = unittest.TestSuite(test for test in chosen if not test.id().startswith("upgrading."))  # Those need proxies.
@@ -55,6 +68,8 @@ def main() -> int:
     if os.environ["FASTPATH_UPGRADED"] == "0":
         print(PASSED, *(name for name in names if not any(name.startswith(each) for each in failed)))
         return 0
+    if len(failed) > EXCUSED_LIMIT:
+        sys.exit(f"{len(failed)} tests have failed, which no release explains")
     broken = []
     if failed:
         alone = subprocess.run([sys.executable, "-B", __file__, version, *sorted(failed)], env=dict(os.environ, FASTPATH_UPGRADED="0"),

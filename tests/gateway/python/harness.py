@@ -44,9 +44,11 @@ NODES = 3
 class Cluster(support.Cluster):
     """A running cluster in a new folder, with the settings of its aws.env."""
 
+    config = pathlib.Path(__file__).with_name("node.toml")
+
     def __init__(self, nodes, *options):
         data = pathlib.Path(tempfile.mkdtemp(prefix="gateway_", dir=os.getcwd()))
-        super().__init__(os.environ["FASTPATH_BIN"], data, nodes, "--config", pathlib.Path(__file__).with_name("node.toml"), *options)
+        super().__init__(os.environ["FASTPATH_BIN"], data, nodes, "--config", self.config, *options)
         self.nodes = nodes
         self.start()
         sourced = subprocess.run(["sh", "-c", '. "$0" && env -0', self.data / "aws.env"], capture_output=True, text=True,

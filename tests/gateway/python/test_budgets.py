@@ -4,6 +4,7 @@ One large item leaves a budget of one unit with a debt of minutes, so no test de
 """
 
 import json
+import os
 import re
 import uuid
 
@@ -28,7 +29,8 @@ def enforced(**more):
 
 def exhausted(**more):
     """A new table whose item `large` can be neither written nor strongly read."""
-    do("cluster", "balance")  # A new leader of meta knows no debts, and another node learns of one only a moment later.
+    if "FASTPATH_UPGRADED" not in os.environ:  # Nothing moves while the nodes' versions differ.
+        do("cluster", "balance")  # A new leader of meta knows no debts, and another node learns of one only a moment later.
     name = enforced(**more)
     wait_for(lambda: call("PutItem", dict(TableName=name, Item=LARGE)).status == 400)
     wait_for(lambda: call("GetItem", dict(TableName=name, Key=KEY, ConsistentRead=True)).status == 400)
