@@ -76,7 +76,7 @@ TEST_F(OlderDisk, AllOfItOrOneFolderIsRebuilt) {
       StartBusy(ShortLogs(seed));
       const size_t victim = LeaderOf(seed % 2).value();
       cluster().SaveDisk(victim);
-      RunFor(12 * kSecond);
+      RunFor((part == DiskPart::kEngine ? 32 : 12) * kSecond);  // Until its log is cut.
       Restore(victim, part);
       ExpectRebuilt(victim);
     });

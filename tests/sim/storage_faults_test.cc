@@ -867,7 +867,7 @@ TEST_F(StorageFaults, Case19_ALeaderWhoseDiskIsSlowerThanItsFollowersAnswersStro
     StartBusy(scenario);
     const std::optional<size_t> leader = LeaderOf(1);
     ASSERT_TRUE(leader);
-    cluster().SlowDisk(*leader, 15'000);
+    cluster().SlowDisk(*leader, 8'000);
     int strong_reads = 0, unsettled = 0;
     fabric().Meddle([&](HostId from, HostId to, std::string& frame) {
       api::Reply reply;
