@@ -298,7 +298,12 @@ void Core::Send(Op& op, Link& link, Micros now) {
   if (op.counted()) StampSession(op, now);
   if (request.has_write() ? options_.background : options_.upkeep) request.set_background(true);
   if (op.maybe_executed && op.counted()) request.set_maybe_executed(true);
-  if (const auto set = op.traits.serving.set_min_stamp) set(request, routing_.Stamp(op.group));
+  if (const auto set = op.traits.serving.set_min_stamp) {
+    // The map may have learned of a split while the link was opened, and dropped the parent's
+    // stamp. No replica that still serves the parent is new enough then.
+    const bool has_split = op.routed && routing_.Group(op.group) == nullptr;
+    set(request, has_split ? uint64_t{INT64_MAX} : routing_.Stamp(op.group));
+  }
   const bool brief = op.leader_first && op.tries == 1;
   SetWake(op, now + (brief ? kLeaderFirstTry_us : op.try_timeout << std::min(op.timeouts, 4)));
   if (link.silent_since == 0) link.silent_since = now;

@@ -10,6 +10,7 @@
 #include "client/item.h"
 #include "partition/model/codec.h"
 #include "partition/model/key.h"
+#include "partition/protocol/group_id.h"
 #include "tests/client/sim.h"
 
 namespace fastpath::client::internal {
@@ -557,6 +558,31 @@ TEST_F(CoreTest, LaggingReplicaSendsAnEventualReadToTheLeader) {
     return ReplyOf(api::NOT_READY);
   };
   for (int i = 0; i < 10; ++i) EXPECT_EQ(End(Call(GetOf(key, true))).outcome, Outcome::kOk);
+}
+
+TEST_F(CoreTest, AReadKeepsItsStampIfItsGroupSplitsWhileItsLinkOpens) {
+  world.script = [&](uint32_t, const api::Request& request) -> std::optional<api::Reply> {
+    api::Reply reply;
+    request.has_get() ? void(reply.mutable_get()) : reply.set_stamp(700);
+    return reply;
+  };
+  Call(PutOf(key));
+  world.RunFor(kSecond);
+  world.seen.clear();
+  world.map.set_version(6);
+  *world.map.add_groups() = world.map.groups(1);
+  world.map.mutable_groups(3)->set_group(9);
+  world.map.mutable_groups(3)->set_first_bucket(101);
+  world.map.mutable_groups(1)->set_group(GroupIdOf(1, 1));
+  world.map.mutable_groups(1)->set_last_bucket(100);
+  api::Request ask;
+  ask.mutable_map();
+  Call(ask, Target::Node(1));
+  world.RunFor(SimWorld::kWire * 3 / 2);
+  for (int i = 0; i < 200; ++i) Call(GetOf(key, true));
+  world.RunFor(kSecond);
+  ASSERT_EQ(world.seen.size(), 200u);
+  for (const auto& seen : world.seen) ASSERT_GE(seen.request.get().min_stamp(), 700u);
 }
 
 TEST_F(CoreTest, SplitChildInheritsItsParentsStamp) {
