@@ -8,12 +8,12 @@ fastpath_test(partition_model ${sources} bucket_walk.cc frame.cc map.cc log_time
 fastpath_test_program(partition_tests 1 ONE_THREAD fastpath_partition test_storage)
 target_compile_definitions(partition_tests PRIVATE FASTPATH_TEST_DIR="${CMAKE_CURRENT_SOURCE_DIR}")
 file(GLOB sources CONFIGURE_DEPENDS state_*.cc)
-fastpath_test(partition_state ${sources} LABELS rocksdb TIMEOUT 900)
+fastpath_test(partition_state ${sources} LABELS rocksdb)
 fastpath_test(partition_changes changes/cases_test.cc changes/model_test.cc changes/journal_test.cc
               LABELS rocksdb)
 fastpath_test(partition_region_rules region_rules.cc)
 fastpath_test(partition_region_apply region_apply.cc LABELS rocksdb)
-fastpath_test(partition_transact transact_coordinator.cc transact_commit_model.cc LABELS rocksdb TIMEOUT 900)
+fastpath_test(partition_transact transact_coordinator.cc transact_commit_model.cc LABELS rocksdb)
 
 # It replaces operator new, so it is a program of its own.
 fastpath_test_program(apply_memory_tests 1 ONE_THREAD fastpath_partition test_storage)

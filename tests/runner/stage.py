@@ -11,6 +11,7 @@ import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
+import effort
 from suites import SHORT, Suite, in_bin
 
 
@@ -60,7 +61,10 @@ def definition(build: Path, suite: Suite, programs: Path) -> str:
     variables = [*suite.properties.get("ENVIRONMENT", []), f"FASTPATH_BUILD={build}", *suite.replay]
     if suite.short_tests:
         variables.append(f"FASTPATH_{'ONLY' if suite.part == SHORT else 'EXCEPT'}={' '.join(suite.short_tests)}")
-    properties = " ".join(f"{name} {quoted(value)}" for name, value in {**suite.properties, "ENVIRONMENT": variables}.items())
+    values = {**suite.properties, "ENVIRONMENT": variables}
+    if "TIMEOUT" in values:
+        values["TIMEOUT"] *= effort.amount(1, 4)
+    properties = " ".join(f"{name} {quoted(value)}" for name, value in values.items())
     return f"add_test({suite.name} {' '.join(map(quoted, suite.command))})\nset_tests_properties({suite.name} PROPERTIES {properties})\n"
 
 
