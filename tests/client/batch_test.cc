@@ -226,7 +226,7 @@ TEST_F(BatchTest, AnAnswerHolds16MegabytesAndTheOthersAreUnprocessed) {
   size_t held = 0;
   for (const Answer& one : end.answers) held += one.reply.ByteSizeLong();
   EXPECT_LT(held, kBatchLimitBytes + (100u << 10)) << "no more is held until the last is here";
-  Result<BatchGetAnswer> answer = BatchGetAnswerOf(std::move(end));
+  Result<BatchGetAnswer> answer = BatchGetAnswerOf(end);
   ASSERT_TRUE(answer.ok());
   const size_t fit = kBatchLimitBytes / model::EncodedItemSizeBytes(item);
   ASSERT_EQ(answer->items.size(), 50u);
