@@ -70,4 +70,11 @@ Plan DrawPlanFor(uint64_t seed, const std::string& workload) {
   return plan;
 }
 
+Plan DrawPlanWith(uint64_t seed, const Names& parts) {
+  Plan plan{seed};
+  for (const std::string& part : parts) plan.Add(part);
+  DrawParts(plan, [&](const PartKind& kind) { return !plan.Has(kind.name); });
+  return plan;
+}
+
 }  // namespace fastpath::sim::mix

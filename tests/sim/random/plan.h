@@ -46,5 +46,6 @@ struct Plan {
 
 Plan DrawPlan(uint64_t seed);
 Plan DrawPlanFor(uint64_t seed, const std::string& workload);  // That one alone, under faults.
+Plan DrawPlanWith(uint64_t seed, const Names& parts);          // With the drawn ones that fit.
 
 }  // namespace fastpath::sim::mix

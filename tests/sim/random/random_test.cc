@@ -99,21 +99,32 @@ void Print(const Totals& totals) {
             << " legal pairs have met" << std::endl;
 }
 
-bool HasSeenAll(const Totals& totals) {
-  return UnmetPairs(totals).empty() &&
-         std::ranges::none_of(totals.tally, [](const auto& event) { return event.second == 0; });
-}
-
-void RunFreshSeeds(uint64_t seconds, bool all_pairs, Totals& totals) {
+// Returns the next seed.
+uint64_t RunFreshSeeds(uint64_t seconds, Totals& totals) {
   const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(seconds);
   const uint64_t now_us =
       std::chrono::system_clock::now().time_since_epoch() / std::chrono::microseconds(1);
   uint64_t seed = Setting("FASTPATH_SEED").value_or(now_us);
   do {
     RunPlan(PlanOf(seed++), totals);
-  } while (std::chrono::steady_clock::now() < end ||
-           (all_pairs && totals.runs < kRunsToMeetLimit && !HasSeenAll(totals)));
-  if (!all_pairs) return;
+  } while (std::chrono::steady_clock::now() < end);
+  return seed;
+}
+
+// Two rare kinds would hardly meet by chance, so each run is given an unmet pair.
+void RunUntilAllIsSeen(uint64_t seed, Totals& totals) {
+  const auto unseen = [](const auto& event) { return event.second == 0; };
+  for (const uint64_t end = seed + kRunsToMeetLimit; seed < end; ++seed) {
+    const Pairs unmet = UnmetPairs(totals);
+    if (unmet.empty() && std::ranges::none_of(totals.tally, unseen)) return;
+    Names wanted;
+    if (!unmet.empty()) {
+      const auto& [one, other] = *std::next(unmet.begin(), static_cast<int>(seed % unmet.size()));
+      std::cout << unmet.size() << " pairs are left, such as " << one << "+" << other << std::endl;
+      wanted = {one, other};
+    }
+    RunPlan(DrawPlanWith(seed, wanted), totals);
+  }
   EXPECT_EQ(UnmetPairs(totals), Pairs());
   for (const auto& [event, count] : totals.tally) EXPECT_GT(count, 0u) << event;
 }
@@ -156,7 +167,10 @@ TEST(Random, WorkloadsAndLawsHoldUnderAnyFaults) {
     RefuseSettings("chosen parts need FASTPATH_SEED or FASTPATH_SIM_SECONDS");
   Totals totals;
   if (!seed && (!seconds || all_pairs)) totals = RunKnownSeeds();
-  if (seed || seconds || all_pairs) RunFreshSeeds(seconds.value_or(0), all_pairs, totals);
+  if (seed || seconds || all_pairs) {
+    const uint64_t next = RunFreshSeeds(seconds.value_or(0), totals);
+    if (all_pairs) RunUntilAllIsSeen(next, totals);
+  }
   Print(totals);
 }
 
