@@ -6,13 +6,13 @@ import json
 import os
 import pathlib
 import re
-import signal
 import sys
 
 from . import alerts, network
 from .tools import PATIENCE_S, ROOT, await_port, from_tests, launch, programs
 
 BALANCER = "https://localhost:443"
+BALANCER_ADMIN = "haproxy"
 DATA = "var/lib/fastpath"
 CONFIG = "etc/fastpath/fastpathd.toml"
 S3_PORT = 9000
@@ -32,6 +32,7 @@ class Machines:
     def __init__(self, stack: contextlib.ExitStack, installed: pathlib.Path) -> None:
         self._numbers = itertools.count(1)
         self._runbook = from_tests("cluster/deployment/runbook")
+        self._balancer = from_tests("cluster/balancer_manual")
         self._place = stack.enter_context(from_tests("cluster/deployment/place").Place())
         self.folder: pathlib.Path = self._place.folder
         self.hosts = [self.new_host() for _ in range(3)]
@@ -51,8 +52,7 @@ class Machines:
         self.sh(f"cd {self._etc}/authority; cat balancer.crt balancer.key >dynamodb.pem")
         self._list_members()
         self.await_health()
-        self._haproxy = launch(stack, "haproxy", "haproxy", "-W", "-db", "-f", "haproxy.cfg")
-        await_port(443)
+        self._start_balancer(stack)
 
     def sh(self, script: str) -> str:
         return str(self._place.sh(script))
@@ -110,16 +110,24 @@ class Machines:
         """The manual asks for these behind its balancer. The last release would refuse them."""
         self.sh(rf"sed -i -E 's/^#(\[gateway]|repeated_ids)/\1/' {host}/{CONFIG}")
 
-    def set_members(self, hosts: list[str]) -> None:
-        """Tells the balancer and Prometheus."""
-        self.hosts = hosts
+    def announce(self, host: str) -> None:
+        """Tells the balancer and Prometheus of a new member."""
+        self._balancer.order(BALANCER_ADMIN, "set", IP=host)
+        self.hosts.append(host)
         self._list_members()
-        self._haproxy.send_signal(signal.SIGUSR2)
+
+    def forget(self, host: str) -> None:
+        self._balancer.order(BALANCER_ADMIN, "disable", NODE=host)
+        self.hosts.remove(host)
+        self._list_members()
 
     def _list_members(self) -> None:
         self._place.environment["FASTPATH_ENDPOINTS"] = ",".join(self.endpoints())
         alerts.watch("node", (f"{host}:7402" for host in self.hosts))
-        (text,) = re.findall(r"^```haproxy\n(.*?)^```", (ROOT / "cluster/DEPLOYING.md").read_text(encoding="utf-8"), re.M | re.S)
+
+    def _start_balancer(self, stack: contextlib.ExitStack) -> None:
+        text = self._balancer.configuration(BALANCER_ADMIN)
         text = text.replace("/etc/haproxy", f"{self._etc}/authority").replace("bind :", "bind 127.0.0.1:")
-        text = re.sub(r"(  server .*\n)(  server .*\n)*", lambda lines: "".join(lines[1].replace("db1", host) for host in self.hosts), text)
-        pathlib.Path("haproxy.cfg").write_text(text, encoding="utf-8")
+        pathlib.Path("haproxy.cfg").write_text(re.sub(r"\bdb(\d)\b", lambda name: self.hosts[int(name[1]) - 1], text), encoding="utf-8")
+        launch(stack, "haproxy", "haproxy", "-db", "-f", "haproxy.cfg")
+        await_port(443)

@@ -60,11 +60,11 @@ def nodes(world: World) -> None:
     machines.prepare(new, programs())
     with world.stage.phase("node added", PLANNED):
         machines.follow("RUNBOOK.md", "Grow", NEW=new)
-        machines.set_members([*machines.hosts, new])
+        machines.announce(new)
     with world.stage.phase("old node drained and removed", PLANNED):
         machines.fastpath(f"cluster drain {old}:7400")
         machines.follow("RUNBOOK.md", "Shrink", NODE=old)
-        machines.set_members([host for host in machines.hosts if host != old])
+        machines.forget(old)
 
 
 def splits(world: World) -> None:

@@ -12,8 +12,10 @@ import sys
 import threading
 import unittest
 
+import balancer_manual
+
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from node import ROOT, ask, eventually, folder, free_ports  # noqa: E402
+from node import ask, eventually, folder, free_ports  # noqa: E402
 
 HAPROXY = shutil.which("haproxy", path=f"{os.environ['PATH']}:/usr/sbin")
 
@@ -21,7 +23,7 @@ HAPROXY = shutil.which("haproxy", path=f"{os.environ['PATH']}:/usr/sbin")
 class Gateway(http.server.ThreadingHTTPServer):
     """It answers checks with the status `ready`, and calls with its name."""
 
-    def __init__(self, port: int, name: str, ready: int) -> None:
+    def __init__(self, port: int, name: str, ready: int, host: str = "127.0.0.1") -> None:
         gateway = self
 
         class Handler(http.server.BaseHTTPRequestHandler):
@@ -36,7 +38,7 @@ class Gateway(http.server.ThreadingHTTPServer):
 
         self.checks, self.calls, self.awake = 0, 0, threading.Event()
         self.awake.set()
-        super().__init__(("127.0.0.1", port), Handler)
+        super().__init__((host, port), Handler)
         threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()
 
     def close(self) -> None:
@@ -50,8 +52,9 @@ class Balancer(unittest.TestCase):
     def start(self, *ready: int, interval: str = "50ms") -> list[Gateway]:
         self.port = free_ports(4)
         gateways = [self.gateway(number, status) for number, status in enumerate(ready, 1)]
-        (text,) = re.findall(r"^```haproxy\n(.*?)^```", (ROOT / "cluster/DEPLOYING.md").read_text(encoding="utf-8"), re.M | re.S)
-        text = re.sub(r"db(\d):7403", lambda host: f"127.0.0.1:{self.port + int(host[1])}", text)
+        self.admin = f"fastpath-balancer-{self.port}"
+        text = re.sub(r"db(\d):7403", lambda host: f"127.0.0.1:{self.port + int(host[1])}", balancer_manual.configuration(self.admin))
+        text = text.replace(":7403 ", f":{self.port + 1} ")
         text = re.sub(r" ssl (crt|ca-file) \S+", "", text).replace(" :443", f" 127.0.0.1:{self.port}")
         self.assertEqual(set(re.findall(r"(\S*):\d+", text)), {"127.0.0.1"})
         file = self.enterContext(folder()) / "haproxy.cfg"
@@ -90,6 +93,13 @@ class Balancer(unittest.TestCase):
             before, call = hanging.calls, callers.submit(ask, self.port, "/", "POST")
             eventually("the call has ended or hangs", lambda: call.done() or hanging.calls > before)
         self.assertLessEqual(hanging.calls, 2)
+
+    def test_a_node_is_replaced_without_a_reload(self) -> None:
+        self.start(200, 200, 200)
+        self.enterContext(contextlib.closing(Gateway(self.port + 1, "new", 200, host="127.0.0.2")))
+        balancer_manual.order(self.admin, "set", IP="127.0.0.2")
+        balancer_manual.order(self.admin, "disable", NODE="db2")
+        eventually("the new node has its place", lambda: self.answers() == {"db1", "new", "db3"}, tries=50)
 
     def test_a_release_without_readyz_gets_calls(self) -> None:
         self.expect_calls([200, 404, 503], {"db1", "db2"})
