@@ -14,12 +14,14 @@ constexpr std::chrono::milliseconds kIdleAfter{100};
 constexpr std::chrono::seconds kShortSpaceLasts{5};
 // Each time so many more generations wait, the rest is one piece shorter.
 constexpr uint64_t kGenerationsPerPiece = 3;
-constexpr int kReclaimRests = 4;  // No write waits for the space of deleted rows.
+constexpr int kRestsUnlessDue = 4;
 constexpr size_t kCompactedBytesPerStep = 256;
 
-bool FreesDeletedRows(const rocksdb::CompactionJobInfo& job) {
-  return job.compaction_reason == rocksdb::CompactionReason::kManualCompaction ||
-         job.compaction_reason == rocksdb::CompactionReason::kFilesMarkedForCompaction;
+// Whether writes will soon need the compaction's result.
+bool IsDue(rocksdb::CompactionReason reason, uint64_t unmerged) {
+  if (reason == rocksdb::CompactionReason::kLevelL0FilesNum) return unmerged >= kMergedGenerations;
+  return reason != rocksdb::CompactionReason::kManualCompaction &&
+         reason != rocksdb::CompactionReason::kFilesMarkedForCompaction;
 }
 
 // RocksDB shows it every row that a compaction writes. It adds no property to the file.
@@ -82,21 +84,28 @@ int CompactionPace::RestPieces(Clock::time_point now) {
   const uint64_t behind = std::max<uint64_t>(unmerged_, kMergedGenerations) - kMergedGenerations;
   const int rest =
       std::max(0, Pacer::kRestPieces - static_cast<int>(behind / kGenerationsPerPiece));
-  return reclaims_ > 0 && merges_ == 0 ? kReclaimRests * rest : rest;
+  return running_ > 0 && !any_due_ ? kRestsUnlessDue * rest : rest;
 }
 
 void CompactionPace::OnCompactionBegin(rocksdb::DB* db, const rocksdb::CompactionJobInfo& job) {
-  ++(FreesDeletedRows(job) ? reclaims_ : merges_);
-  unmerged_ = UnmergedGenerations(db);
+  const std::lock_guard lock(mutex_);
+  unmerged_ = generations_.Count(db);
+  if (IsDue(job.compaction_reason, unmerged_)) due_jobs_.insert(job.job_id);
+  any_due_ = !due_jobs_.empty();
+  ++running_;
 }
 
 void CompactionPace::OnCompactionCompleted(rocksdb::DB*, const rocksdb::CompactionJobInfo& job) {
-  --(FreesDeletedRows(job) ? reclaims_ : merges_);
+  const std::lock_guard lock(mutex_);
+  due_jobs_.erase(job.job_id);
+  any_due_ = !due_jobs_.empty();
+  --running_;
 }
 
 void CompactionPace::OnExternalFileIngested(rocksdb::DB* db,
                                             const rocksdb::ExternalFileIngestionInfo&) {
-  unmerged_ = UnmergedGenerations(db);
+  const std::lock_guard lock(mutex_);
+  unmerged_ = generations_.Count(db);
 }
 
 }  // namespace fastpath::storage

@@ -7,10 +7,13 @@
 
 #include <atomic>
 #include <memory>
+#include <mutex>
+#include <set>
 
 #include "rocksdb/listener.h"
 #include "rocksdb/options.h"
 #include "storage/pacer.h"
+#include "storage/unmerged_generations.h"
 
 namespace fastpath::storage {
 
@@ -27,8 +30,8 @@ class CompactionPace : public rocksdb::EventListener {
   // Whether there was a request lately.
   bool Busy(Clock::time_point now);
   // For how many pieces a compaction rests after a piece of work. It does not rest if the engine is
-  // idle, if space is short, or if the unmerged generations are many. It rests longer if all
-  // running compactions only free deleted rows.
+  // idle, if space is short, or if the unmerged generations are many. It rests longer if no
+  // running compaction is due: it only frees deleted rows, or an install's many files started it.
   int RestPieces(Clock::time_point now);
 
   void OnCompactionBegin(rocksdb::DB* db, const rocksdb::CompactionJobInfo& job) override;
@@ -39,10 +42,12 @@ class CompactionPace : public rocksdb::EventListener {
   std::atomic<bool> requested_ = false;  // Since the last call of Busy.
   std::atomic<Clock::time_point> busy_until_{};
   std::atomic<Clock::time_point> short_until_{};
-  // The running compactions that free deleted rows, and the others.
-  std::atomic<int> reclaims_ = 0;
-  std::atomic<int> merges_ = 0;
+  std::atomic<int> running_ = 0;
+  std::atomic<bool> any_due_ = false;
   std::atomic<uint64_t> unmerged_ = 0;
+  std::mutex mutex_;  // Guards the next two.
+  std::set<int> due_jobs_;
+  UnmergedGenerations generations_;
 };
 
 }  // namespace fastpath::storage

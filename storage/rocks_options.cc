@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "absl/strings/numbers.h"
 #include "rocksdb/cache.h"
 #include "rocksdb/convenience.h"
 #include "rocksdb/env.h"
@@ -109,13 +108,6 @@ rocksdb::EnvOptions SyncedInPieces(const rocksdb::Options& options) {
   env.bytes_per_sync = kSyncBytes;
   env.strict_bytes_per_sync = true;
   return env;
-}
-
-uint64_t UnmergedGenerations(rocksdb::DB* db) {
-  std::string said;  // RocksDB gives this number only as text.
-  uint64_t files = 0;
-  db->GetProperty(rocksdb::DB::Properties::kNumFilesAtLevelPrefix + "0", &said);
-  return absl::SimpleAtoi(said, &files) ? files : 0;
 }
 
 }  // namespace fastpath::storage

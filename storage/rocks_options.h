@@ -25,9 +25,6 @@ rocksdb::Options RocksDbOptions(const RocksOptions& options);
 // For the file of one generation, which stays in level 0 until the next compaction.
 rocksdb::Options GenerationFileOptions(rocksdb::Options options);
 
-// Counts the files of level 0.
-uint64_t UnmergedGenerations(rocksdb::DB* db);
-
 // For a file that the engine writes itself. It goes to the disk in small pieces meanwhile. All at
 // once at its end, it would delay the log's syncs, and so every write, by tens of milliseconds.
 rocksdb::EnvOptions SyncedInPieces(const rocksdb::Options& options);

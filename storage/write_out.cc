@@ -11,13 +11,14 @@
 #include "rocksdb/sst_file_writer.h"
 #include "storage/rocks_options.h"
 #include "storage/rocks_status.h"
+#include "storage/unmerged_generations.h"
 
 namespace fastpath::storage {
 namespace {
 
 using std::chrono::milliseconds;
 
-constexpr uint64_t kLevel0Limit = 24;  // Files; every read may have to look into each.
+constexpr uint64_t kLevel0Limit = 24;  // Generations; every read may have to look into each.
 constexpr milliseconds kBehindPause{20};
 // Behind for this long while no compaction runs: they may have failed. RocksDB
 // reports that only when it is given a file.
@@ -104,9 +105,10 @@ absl::Status WriteOut(rocksdb::DB* db, rocksdb::Options options, const std::stri
     if (now != std::exchange(told, now)) waits.full(now);
   };
   milliseconds idle{0};
+  UnmergedGenerations unmerged;
   while (!waits.closing) {
     waits.make_room();
-    if (idle < kIdleLimit && UnmergedGenerations(db) >= kLevel0Limit) {
+    if (idle < kIdleLimit && unmerged.Count(db) >= kLevel0Limit) {
       const bool no_space = NoSpaceFor(db, generation);
       tell(no_space);
       idle = no_space || Compacting(db) ? milliseconds(0) : idle + kBehindPause;

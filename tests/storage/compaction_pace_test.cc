@@ -5,6 +5,7 @@
 
 #include "rocksdb/db.h"
 #include "storage/pacer.h"
+#include "storage/rocks_install.h"
 #include "storage/rocks_open.h"
 #include "tests/support/temp_directory.h"
 
@@ -45,13 +46,37 @@ TEST_F(CompactionPaceTest, AnIdleEngineCompactsWithoutRest) {
   EXPECT_EQ(pace_->RestPieces(now_ + std::chrono::seconds(1)), 0);
 }
 
-// Writes wait at 24 files.
+// Writes wait at 24 generations.
 TEST_F(CompactionPaceTest, TheRestShrinksAsGenerationsPileUp) {
   AddFiles(8);
   EXPECT_EQ(RestAfterARequest(), Pacer::kRestPieces);
   AddFiles(6);
   EXPECT_EQ(RestAfterARequest(), 1);
   AddFiles(3);
+  EXPECT_EQ(RestAfterARequest(), 0);
+}
+
+TEST_F(CompactionPaceTest, TheManyFilesOfAnInstallAreNoReasonToHurry) {
+  std::vector<KeyRange> ranges;
+  std::vector<KeyValue> rows;
+  for (char table = 'a'; table <= 'z'; ++table) {
+    ranges.push_back({{table, '0'}, {table, '9'}});
+    rows.push_back({{table, '1'}, "new"});
+    ASSERT_TRUE(db_->Put({}, ranges.back().begin, "old").ok());
+  }
+  AddFiles(1);
+  InstallFiles install(InstallDirectory(directory_.path()), ranges, db_->GetOptions());
+  ASSERT_TRUE(install.Add(rows).ok());
+  ASSERT_TRUE(install.Ingest(db_.get()).ok());
+  std::string files;
+  db_->GetProperty(rocksdb::DB::Properties::kNumFilesAtLevelPrefix + "0", &files);
+  ASSERT_EQ(files, "27");
+  EXPECT_EQ(RestAfterARequest(), Pacer::kRestPieces);
+  rocksdb::CompactionJobInfo merge{};
+  merge.compaction_reason = rocksdb::CompactionReason::kLevelL0FilesNum;
+  pace_->OnCompactionBegin(db_.get(), merge);
+  EXPECT_GT(RestAfterARequest(), Pacer::kRestPieces);
+  AddFiles(15);
   EXPECT_EQ(RestAfterARequest(), 0);
 }
 
@@ -66,7 +91,9 @@ TEST_F(CompactionPaceTest, FreeingDeletedRowsRestsLongerUnlessAMergeRunsOrSpaceI
   AddFiles(2);
   ASSERT_TRUE(db_->CompactRange({}, nullptr, nullptr).ok());
   EXPECT_EQ(RestAfterARequest(), Pacer::kRestPieces);
-  rocksdb::CompactionJobInfo reclaim, merge;
+  AddFiles(8);
+  rocksdb::CompactionJobInfo reclaim{}, merge{};
+  merge.job_id = 1;
   reclaim.compaction_reason = rocksdb::CompactionReason::kManualCompaction;
   merge.compaction_reason = rocksdb::CompactionReason::kLevelL0FilesNum;
   pace_->OnCompactionBegin(db_.get(), merge);
