@@ -643,7 +643,6 @@ int main(int argc, char** argv) {
   std::fprintf(stderr, "fastpathd %s cores=%u gateway_threads=%zu\n",
                MemoryInWords(resources, line.config).c_str(), resources.cores,
                static_cast<size_t>(line.config.gateway.threads.value_or(1)));
-  WakeWithoutPreempting();
   // Process 1 would ignore the signal while it opens its store, which may wait for space.
   if (getpid() == 1) std::signal(SIGTERM, [](int) { std::_Exit(0); });
   const std::vector<std::string> arguments(argv, argv + argc);

@@ -606,8 +606,8 @@ int64_t GatewayThread::Core::RunEvents() {
     took_us = clock.Monotonic() - begun;
     if (took_us >= kLongestSlice_us) return took_us;
   } while (io.poll_one() > 0);
-  // A request may have woken the node's thread on this core. That thread does not preempt
-  // (WakeWithoutPreempting), so it would wait for milliseconds of slices.
+  // A request may have woken the node's thread on this core. Unless the kernel lets it preempt this
+  // one, it would wait for milliseconds of slices.
   std::this_thread::yield();
   return took_us;
 }

@@ -163,12 +163,6 @@ size_t ProbeConnectionLimit() {
   return std::clamp<size_t>(descriptors.rlim_cur / 32, 16, 256);
 }
 
-void WakeWithoutPreempting() {
-  if (sched_getscheduler(0) != SCHED_OTHER) return;
-  const sched_param parameters{};
-  sched_setscheduler(0, SCHED_BATCH, &parameters);  // If refused, it is only slower.
-}
-
 void UseArenaOfJobs() {
   static unsigned arena = 0;
   static const bool created = AskAllocator("arenas.create", arena);

@@ -26,11 +26,6 @@ uint64_t ControlGroupCores(const std::string& groups_file, const std::string& mo
 // holds as many unfinished handshakes besides.
 size_t ProbeConnectionLimit();
 
-// Threads that are started from now on do not preempt others when they wake (SCHED_BATCH). More
-// events arrive before their turn, which makes larger batches. A scheduling policy that was set for
-// the process is kept.
-void WakeWithoutPreempting();
-
 // The threads of jobs call it first, so that each reuses the memory that the others have freed.
 // jemalloc would otherwise keep it in four arenas for each core.
 void UseArenaOfJobs();
