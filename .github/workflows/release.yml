@@ -1,4 +1,4 @@
-# For a tag such as v0.2.0: builds archives, Debian packages, symbols and images, and attaches them to a draft of a
+# For a tag such as v0.3.0: builds archives, Debian packages, symbols and images, and attaches them to a draft of a
 # release. Nothing is public until a maintainer publishes that draft.
 name: release
 on:
