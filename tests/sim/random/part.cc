@@ -55,9 +55,10 @@ void Part::Require(bool holds, const std::string& otherwise) {
 
 void Part::Eventually(const std::function<std::string()>& attempt) {
   for (Micros calm_since = Now();; RunFor(kSecond / 4)) {
+    const bool excused = stage_.busy || stage_.frozen;  // One attempt may outlast a long freeze.
     const std::string complaint = attempt();
     if (complaint.empty()) return;
-    if (stage_.busy || stage_.frozen) calm_since = Now();
+    if (excused || stage_.busy || stage_.frozen) calm_since = Now();
     Require(Now() < calm_since + 3 * kMinute, complaint);
   }
 }
