@@ -1,6 +1,7 @@
 #include "storage/unmerged_generations.h"
 
-#include <set>
+#include <algorithm>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -12,11 +13,19 @@ uint64_t UnmergedGenerations::Count(rocksdb::DB* db) {
   if (std::exchange(counted_version_, version) == version) return count_;
   std::vector<rocksdb::LiveFileMetaData> files;
   db->GetLiveFilesMetaData(&files);
-  std::set<rocksdb::SequenceNumber> ingestions;
+  std::vector<std::pair<std::string_view, bool>> bounds;  // True: a file ends with this key.
   for (const rocksdb::LiveFileMetaData& file : files) {
-    if (file.level == 0) ingestions.insert(file.largest_seqno);
+    if (file.level != 0) continue;
+    bounds.emplace_back(file.smallestkey, false);
+    bounds.emplace_back(file.largestkey, true);
   }
-  count_ = ingestions.size();
+  std::ranges::sort(bounds);
+  uint64_t open = 0;
+  count_ = 0;
+  for (const auto& [key, ends] : bounds) {
+    open = ends ? open - 1 : open + 1;
+    count_ = std::max(count_, open);
+  }
   return count_;
 }
 

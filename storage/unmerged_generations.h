@@ -1,5 +1,5 @@
-// Counts the generations that wait in level 0 for a compaction. The files of one install count as
-// one, since they do not overlap: a read looks into only one of them.
+// Counts the generations that wait in level 0 for a compaction: the most files that span one key.
+// So the many files of an install, which lie side by side, count as one.
 //
 // Threads: one at a time.
 #pragma once

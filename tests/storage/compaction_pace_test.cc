@@ -76,7 +76,7 @@ TEST_F(CompactionPaceTest, TheManyFilesOfAnInstallAreNoReasonToHurry) {
   merge.compaction_reason = rocksdb::CompactionReason::kLevelL0FilesNum;
   pace_->OnCompactionBegin(db_.get(), merge);
   EXPECT_GT(RestAfterARequest(), Pacer::kRestPieces);
-  AddFiles(15);
+  AddFiles(16);
   EXPECT_EQ(RestAfterARequest(), 0);
 }
 
