@@ -12,7 +12,6 @@ from . import alerts, network
 from .tools import PATIENCE_S, ROOT, await_port, from_tests, launch, programs
 
 BALANCER = "https://localhost:443"
-BALANCER_ADMIN = "haproxy"
 DATA = "var/lib/fastpath"
 CONFIG = "etc/fastpath/fastpathd.toml"
 S3_PORT = 9000
@@ -32,7 +31,7 @@ class Machines:
     def __init__(self, stack: contextlib.ExitStack, installed: pathlib.Path) -> None:
         self._numbers = itertools.count(1)
         self._runbook = from_tests("cluster/deployment/runbook")
-        self._balancer = from_tests("cluster/balancer_manual")
+        self._balancer = from_tests("cluster/balancer_manual").BalancerManual("haproxy", self._adapt_balancer)
         self._place = stack.enter_context(from_tests("cluster/deployment/place").Place())
         self.folder: pathlib.Path = self._place.folder
         self.hosts = [self.new_host() for _ in range(3)]
@@ -52,7 +51,9 @@ class Machines:
         self.sh(f"cd {self._etc}/authority; cat balancer.crt balancer.key >dynamodb.pem")
         self._list_members()
         self.await_health()
-        self._start_balancer(stack)
+        pathlib.Path("haproxy.cfg").write_text(self._balancer.configuration(), encoding="utf-8")
+        launch(stack, "haproxy", "haproxy", "-db", "-f", "haproxy.cfg")
+        await_port(443)
 
     def sh(self, script: str) -> str:
         return str(self._place.sh(script))
@@ -112,12 +113,12 @@ class Machines:
 
     def announce(self, host: str) -> None:
         """Tells the balancer and Prometheus of a new member."""
-        self._balancer.order(BALANCER_ADMIN, "set", IP=host)
+        self._balancer.add(host, host)
         self.hosts.append(host)
         self._list_members()
 
     def forget(self, host: str) -> None:
-        self._balancer.order(BALANCER_ADMIN, "disable", NODE=host)
+        self._balancer.remove(host)
         self.hosts.remove(host)
         self._list_members()
 
@@ -125,9 +126,6 @@ class Machines:
         self._place.environment["FASTPATH_ENDPOINTS"] = ",".join(self.endpoints())
         alerts.watch("node", (f"{host}:7402" for host in self.hosts))
 
-    def _start_balancer(self, stack: contextlib.ExitStack) -> None:
-        text = self._balancer.configuration(BALANCER_ADMIN)
-        text = text.replace("/etc/haproxy", f"{self._etc}/authority").replace("bind :", "bind 127.0.0.1:")
-        pathlib.Path("haproxy.cfg").write_text(re.sub(r"\bdb(\d)\b", lambda name: self.hosts[int(name[1]) - 1], text), encoding="utf-8")
-        launch(stack, "haproxy", "haproxy", "-db", "-f", "haproxy.cfg")
-        await_port(443)
+    def _adapt_balancer(self, text: str) -> str:
+        text = re.sub(r"\bdb(\d)\b", lambda name: self._first_hosts[int(name[1]) - 1], text)
+        return text.replace("/etc/haproxy", f"{self._etc}/authority").replace("bind :", "bind 127.0.0.1:")

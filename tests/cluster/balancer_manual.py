@@ -3,24 +3,34 @@
 import pathlib
 import re
 import socket
-import string
+import subprocess
+from collections.abc import Callable
+from dataclasses import dataclass
 
 MANUAL = (pathlib.Path(__file__).resolve().parents[2] / "cluster/DEPLOYING.md").read_text(encoding="utf-8")
 
 
-def configuration(admin: str) -> str:
-    """`admin` names an abstract socket, since a folder's path may be too long for a socket."""
-    (text,) = re.findall(r"^```haproxy\n(.*?)^```", MANUAL, re.M | re.S)
-    return re.sub(r"/run/haproxy/admin.sock mode \d+", f"abns@{admin}", text)
+@dataclass
+class BalancerManual:
+    admin: str  # The name of an abstract socket, since a folder's path may be too long for a socket.
+    adapt: Callable[[str], str]  # Replaces the manual's addresses and files.
 
+    def configuration(self) -> str:
+        (text,) = re.findall(r"^```haproxy\n(.*?)^```", MANUAL, re.M | re.S)
+        return self.adapt(re.sub(r"/run/haproxy/admin.sock mode \d+", f"abns@{self.admin}", text))
 
-def order(admin: str, verb: str, **variables: str) -> None:
-    """Sends the line of commands that begins with the verb."""
-    (line,) = re.findall(rf'echo "({verb} server .*)" \| socat', MANUAL)
-    with socket.socket(socket.AF_UNIX) as connection:
-        connection.connect(f"\0{admin}".ljust(108, "\0"))  # HAProxy pads the name.
-        connection.sendall(f"{string.Template(line).substitute(variables)}\n".encode())
-        with connection.makefile(encoding="utf-8") as answers:
-            answer = answers.read().strip()
-    if not re.fullmatch("(IP changed .*)?", answer):
-        raise RuntimeError(f"HAProxy answers: {answer}")
+    def add(self, node: str, address: str) -> None:
+        self._follow("Add a node to the balancer", "New server registered.", NODE=node, IP=address)
+
+    def remove(self, node: str) -> None:
+        self._follow("Remove a node from the balancer", "", NODE=node)
+
+    def _follow(self, heading: str, expected: str, **variables: str) -> None:
+        (script,) = re.findall(rf"^### {heading}\n.*?^```sh\n(.*?)^```", MANUAL, re.M | re.S)
+        lines = subprocess.check_output(["sh", "-euc", re.sub(r" \| socat .*", "", self.adapt(script))], env=variables)
+        for line in lines.splitlines(keepends=True):
+            with socket.socket(socket.AF_UNIX) as connection, connection.makefile(encoding="utf-8") as answers:
+                connection.connect(f"\0{self.admin}".ljust(108, "\0"))  # HAProxy pads the name.
+                connection.sendall(line)
+                if (answer := answers.read().strip()) != expected:
+                    raise RuntimeError(f"HAProxy answers: {answer}")

@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import contextlib
+import functools
 import http.server
 import os
 import pathlib
@@ -12,7 +13,7 @@ import sys
 import threading
 import unittest
 
-import balancer_manual
+from balancer_manual import BalancerManual
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 from node import ask, eventually, folder, free_ports  # noqa: E402
@@ -23,7 +24,7 @@ HAPROXY = shutil.which("haproxy", path=f"{os.environ['PATH']}:/usr/sbin")
 class Gateway(http.server.ThreadingHTTPServer):
     """It answers checks with the status `ready`, and calls with its name."""
 
-    def __init__(self, port: int, name: str, ready: int, host: str = "127.0.0.1") -> None:
+    def __init__(self, port: int, name: str, ready: int) -> None:
         gateway = self
 
         class Handler(http.server.BaseHTTPRequestHandler):
@@ -38,7 +39,7 @@ class Gateway(http.server.ThreadingHTTPServer):
 
         self.checks, self.calls, self.awake = 0, 0, threading.Event()
         self.awake.set()
-        super().__init__((host, port), Handler)
+        super().__init__(("127.0.0.1", port), Handler)
         threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()
 
     def close(self) -> None:
@@ -50,18 +51,21 @@ class Gateway(http.server.ThreadingHTTPServer):
 @unittest.skipUnless(HAPROXY, "HAProxy is not installed")
 class Balancer(unittest.TestCase):
     def start(self, *ready: int, interval: str = "50ms") -> list[Gateway]:
-        self.port = free_ports(4)
+        self.port = free_ports(5)
         gateways = [self.gateway(number, status) for number, status in enumerate(ready, 1)]
-        self.admin = f"fastpath-balancer-{self.port}"
-        text = re.sub(r"db(\d):7403", lambda host: f"127.0.0.1:{self.port + int(host[1])}", balancer_manual.configuration(self.admin))
-        text = text.replace(":7403 ", f":{self.port + 1} ")
-        text = re.sub(r" ssl (crt|ca-file) \S+", "", text).replace(" :443", f" 127.0.0.1:{self.port}")
+        self.manual = BalancerManual(f"fastpath-balancer-{self.port}", functools.partial(self.adapt, interval))
+        text = self.manual.configuration()
         self.assertEqual(set(re.findall(r"(\S*):\d+", text)), {"127.0.0.1"})
         file = self.enterContext(folder()) / "haproxy.cfg"
-        file.write_text(re.sub(r" inter \w+", f" inter {interval}", text), encoding="utf-8")
+        file.write_text(text, encoding="utf-8")
         self.addCleanup(self.enterContext(subprocess.Popen(["setpriv", "--pdeathsig=KILL", HAPROXY, "-db", "-f", file])).kill)
         eventually("the balancer runs", lambda: gateways[0].checks)
         return gateways
+
+    def adapt(self, interval: str, text: str) -> str:
+        text = re.sub(r"db(\d):7403", lambda host: f"127.0.0.1:{self.port + int(host[1])}", text).replace(":7403", f":{self.port + 4}")
+        text = re.sub(r" ssl (crt|ca-file) \S+", "", text).replace(" :443", f" 127.0.0.1:{self.port}")
+        return re.sub(r" inter \w+", f" inter {interval}", text)
 
     def gateway(self, number: int, ready: int) -> Gateway:
         return self.enterContext(contextlib.closing(Gateway(self.port + number, f"db{number}", ready)))
@@ -94,12 +98,21 @@ class Balancer(unittest.TestCase):
             eventually("the call has ended or hangs", lambda: call.done() or hanging.calls > before)
         self.assertLessEqual(hanging.calls, 2)
 
+    def replace_a_node(self, ready: int) -> None:
+        self.start(ready, ready, ready)
+        new = self.gateway(4, ready)
+        self.manual.add("db4", "127.0.0.1")
+        self.manual.remove("db2")
+        eventually("the new node is checked", lambda: new.checks > 2)
+        eventually("it has the old one's calls", lambda: self.answers() == {"db1", "db3", "db4"}, tries=50)
+        self.manual.remove("db4")
+        self.assertEqual(self.answers(), {"db1", "db3"})
+
     def test_a_node_is_replaced_without_a_reload(self) -> None:
-        self.start(200, 200, 200)
-        self.enterContext(contextlib.closing(Gateway(self.port + 1, "new", 200, host="127.0.0.2")))
-        balancer_manual.order(self.admin, "set", IP="127.0.0.2")
-        balancer_manual.order(self.admin, "disable", NODE="db2")
-        eventually("the new node has its place", lambda: self.answers() == {"db1", "new", "db3"}, tries=50)
+        self.replace_a_node(ready=200)
+
+    def test_an_added_node_gets_calls_if_all_checks_fail(self) -> None:
+        self.replace_a_node(ready=503)
 
     def test_a_release_without_readyz_gets_calls(self) -> None:
         self.expect_calls([200, 404, 503], {"db1", "db2"})
