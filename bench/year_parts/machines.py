@@ -9,7 +9,7 @@ import re
 import sys
 
 from . import alerts, network
-from .tools import PATIENCE_S, ROOT, await_port, from_tests, launch, programs
+from .tools import PATIENCE_S, ROOT, await_port, eventually, from_tests, launch, programs
 
 BALANCER = "https://localhost:443"
 DATA = "var/lib/fastpath"
@@ -114,6 +114,7 @@ class Machines:
     def announce(self, host: str) -> None:
         """Tells the balancer and Prometheus of a new member."""
         self._balancer.add(host, host)
+        eventually("the balancer finds the new node ready", lambda: self._balancer.passes_checks(host))
         self.hosts.append(host)
         self._list_members()
 

@@ -25,12 +25,18 @@ class BalancerManual:
     def remove(self, node: str) -> None:
         self._follow("Remove a node from the balancer", "", NODE=node)
 
+    def passes_checks(self, node: str) -> bool:
+        return any(line.startswith(f"dynamodb,{node},") and "L7OK," in line for line in self._ask(b"show stat\n").splitlines())
+
     def _follow(self, heading: str, expected: str, **variables: str) -> None:
         (script,) = re.findall(rf"^### {heading}\n.*?^```sh\n(.*?)^```", MANUAL, re.M | re.S)
         lines = subprocess.check_output(["sh", "-euc", re.sub(r" \| socat .*", "", self.adapt(script))], env=variables)
         for line in lines.splitlines(keepends=True):
-            with socket.socket(socket.AF_UNIX) as connection, connection.makefile(encoding="utf-8") as answers:
-                connection.connect(f"\0{self.admin}".ljust(108, "\0"))  # HAProxy pads the name.
-                connection.sendall(line)
-                if (answer := answers.read().strip()) != expected:
-                    raise RuntimeError(f"HAProxy answers: {answer}")
+            if (answer := self._ask(line)) != expected:
+                raise RuntimeError(f"HAProxy answers: {answer}")
+
+    def _ask(self, line: bytes) -> str:
+        with socket.socket(socket.AF_UNIX) as connection, connection.makefile(encoding="utf-8") as answers:
+            connection.connect(f"\0{self.admin}".ljust(108, "\0"))  # HAProxy pads the name.
+            connection.sendall(line)
+            return answers.read().strip()

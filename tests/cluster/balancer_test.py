@@ -64,7 +64,7 @@ class Balancer(unittest.TestCase):
 
     def adapt(self, interval: str, text: str) -> str:
         text = re.sub(r"db(\d):7403", lambda host: f"127.0.0.1:{self.port + int(host[1])}", text).replace(":7403", f":{self.port + 4}")
-        text = re.sub(r" ssl (crt|ca-file) \S+", "", text).replace(" :443", f" 127.0.0.1:{self.port}")
+        text = re.sub(r" ssl (crt|ca-file) \S+| check-ssl", "", text).replace(" :443", f" 127.0.0.1:{self.port}")
         return re.sub(r" inter \w+", f" inter {interval}", text)
 
     def gateway(self, number: int, ready: int) -> Gateway:
