@@ -123,7 +123,8 @@ for name in fastpathd disk engine-read engine-write gateway; do
   grep -qx "$name" <<<"$threads" || fail "no thread $name in: $threads"
 done
 
-[[ $(chrt --pid "$(pid_of 1)") == *SCHED_BATCH* ]] || fail 'a node that wakes interrupts others'
+policies_of() { ps -L -o class= -p "$1" | sort -u; }
+[[ $(policies_of "$(pid_of 1)") == "$(policies_of $$)" ]] || fail 'a node changes its scheduling policy'
 
 step 'again: running nodes are left alone, and an older aws.env is made anew with its key'
 before="$(pid_of 1) $(pid_of 2) $(pid_of 3)"

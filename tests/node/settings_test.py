@@ -1,7 +1,6 @@
 """Status, the console and the metrics of real nodes whose settings differ. FASTPATH_BIN names the folder of the programs."""
 
 import base64
-import contextlib
 import json
 import os
 import pathlib
@@ -52,15 +51,6 @@ class Settings(unittest.TestCase):
         file.touch(0o600)
         file.write_text(f"first {secret}\n", encoding="utf-8")
         return [f"--{flag}={file}" for flag in ("master-keys", "admin-key-file", "gateway-keys")]
-
-    def test_threads_keep_the_scheduling_policy(self):
-        """With SCHED_BATCH, busy neighbours make writes ten times slower."""
-        threads = os.listdir(f"/proc/{self.start().process.pid}/task")
-        policies = set()
-        for thread in threads:
-            with contextlib.suppress(ProcessLookupError):
-                policies.add(os.sched_getscheduler(int(thread)))
-        self.assertEqual(policies, {os.sched_getscheduler(0)})
 
     def test_a_node_that_differs_joins_and_is_named_until_it_is_corrected(self):
         ours, theirs = (base64.b64encode(letter * 32).decode() for letter in (b"a", b"b"))
