@@ -42,7 +42,7 @@ def main() -> int:
         shutil.copytree(today, folder, dirs_exist_ok=True, ignore=shutil.ignore_patterns("fastpathd"))
         write_server(pathlib.Path(folder), today / "fastpathd", old)
         variables = dict(os.environ, FASTPATH_BIN=folder, FASTPATH_UPGRADED=upgraded, FASTPATH_PAIR_NODES="3",
-                         PATH=f"{folder}:{os.environ['PATH']}")
+                         FASTPATH_BESIDE=commit, PATH=f"{folder}:{os.environ['PATH']}")
         del variables["FASTPATH_LONG"]  # The usual sizes meet every message.
         return subprocess.run(command, env=variables, check=False).returncode
 
