@@ -7,6 +7,7 @@ namespace {
 
 constexpr uint64_t kClockTolerance_s = 5;  // Nodes warn of the same distance.
 constexpr uint64_t kReaderTolerance_s = 120;
+constexpr uint64_t kIdleStampAge_s = 15;  // An idle group stamps an entry every ten seconds.
 constexpr uint64_t kForEver_s = UINT64_MAX / 2;
 constexpr int kLeapsLimit = 16;
 constexpr int kWithdrawalsLimit = 256;  // Beyond it, the last one grows.
@@ -58,18 +59,22 @@ void EndDifference(ClockNotes& notes, uint64_t log_s) {
   notes.clear_differs_from_s();
 }
 
-// `log_s` is without the shift of the notes.
-void CompareWithWall(ClockNotes& notes, uint64_t log_s, TimeSpan wall, uint64_t elapsed_s) {
-  log_s = std::max(log_s, notes.log_s());
+void CompareWithWall(ArchiveState& state, const ClockReading& reading, uint64_t elapsed_s) {
+  ClockNotes& notes = *state.mutable_notes()->mutable_clocks();
+  const TimeSpan wall = reading.wall;
+  const uint64_t highest_s = reading.log_s + reading.shift_s - notes.shift_s();
+  const uint64_t log_s = std::max(highest_s, notes.log_s());
   const uint64_t advance_s = log_s - notes.log_s();
   if (advance_s > elapsed_s + kClockTolerance_s) NoteLeap(notes, log_s);
   const uint64_t since_s =
       wall.from_s - std::min(wall.from_s, std::max(advance_s, elapsed_s) + kClockTolerance_s);
   const bool ahead = log_s > wall.until_s + kClockTolerance_s;
-  if (!ClocksDiffer({.log_s = log_s, .wall = wall})) {
+  const bool behind = highest_s - reading.spread_s + kClockTolerance_s < wall.from_s;
+  if (!ahead && !behind) {
     EndDifference(notes, log_s);
-  } else if (!ahead || !WithdrawLeap(notes, log_s, since_s, wall.until_s)) {
-    if (notes.differs_from_s() == 0) notes.set_differs_from_s(std::min(notes.log_s() + 1, log_s));
+  } else if (!ahead || !WithdrawLeap(notes, log_s, since_s, wall.until_s) || behind) {
+    NoteDifference(state);
+    notes.set_differs_from_s(std::min(notes.differs_from_s(), log_s));
   }
   notes.set_log_s(log_s);
 }
@@ -94,8 +99,7 @@ bool CompareClocks(ArchiveState& state, const ClockReading& reading, uint64_t el
     notes.set_shift_s(older ? state.stretches().rbegin()->shift_s() : reading.shift_s);
   }
   const int before = notes.withdrawn_size();
-  CompareWithWall(notes, reading.log_s + reading.shift_s - notes.shift_s(), reading.wall,
-                  elapsed_s);
+  CompareWithWall(state, reading, elapsed_s);
   // A repair declares that the clocks are right, so the earlier stretches end now at the latest.
   if (reading.shift_s != notes.shift_s()) {
     EndDifference(notes, kForEver_s);
@@ -118,13 +122,17 @@ void CutRepairedStretches(ArchiveState& state) {
 
 bool ClocksDiffer(const ClockReading& reading) {
   return reading.log_s > reading.wall.until_s + kClockTolerance_s ||
-         reading.log_s + kClockTolerance_s < reading.wall.from_s;
+         reading.log_s - reading.spread_s + kClockTolerance_s < reading.wall.from_s;
 }
 
+// A restarted group may go on from its last stamp, which precedes the last reading. The seconds
+// that were complete by then stay right.
 void NoteDifference(ArchiveState& state) {
   ClockNotes& notes = *state.mutable_notes()->mutable_clocks();
-  if (notes.log_s() != 0 && notes.differs_from_s() == 0)
-    notes.set_differs_from_s(notes.log_s() + 1);
+  if (notes.log_s() == 0 || notes.differs_from_s() != 0) return;
+  const uint64_t complete_s = state.stretches().empty() ? 0 : state.stretches().rbegin()->until_s();
+  const uint64_t stamped_s = notes.log_s() - std::min(notes.log_s(), kIdleStampAge_s);
+  notes.set_differs_from_s(std::clamp(complete_s, stamped_s, notes.log_s()) + 1);
 }
 
 void WithdrawForNamedTime(ArchiveState& state) {

@@ -14,7 +14,8 @@ namespace fastpath::client::backup {
 struct ClockReading {
   uint64_t log_s = 0;  // The highest log time of the groups, without its shift.
   uint64_t shift_s = 0;
-  TimeSpan wall;  // The archiver's clock before it asked, and after the answers.
+  TimeSpan wall;          // The archiver's clock before it asked, and after the answers.
+  uint64_t spread_s = 0;  // The lowest log time is so far below the highest.
 };
 
 // `elapsed_s` have passed since the last reading by a monotonic clock; 0 if another archiver took

@@ -1,6 +1,5 @@
 #include "client/backup/archive/witnesses.h"
 
-#include <algorithm>
 #include <set>
 #include <utility>
 
@@ -40,7 +39,7 @@ absl::StatusOr<Testimony> JudgeWitnesses(Cluster& cluster, const ArchiveWitnesse
   if (!groups.ok()) return groups.status();
   Testimony testimony;
   ClockReading clocks{.wall = {.from_s = SecondBelow(static_cast<uint64_t>(cluster.Wall()), 0)}};
-  std::set<uint64_t> shifts;
+  std::set<uint64_t> shifts, times_s;
   const auto ask = [&](size_t i) {
     return AskForWitness(cluster, i == 0 ? nullptr : &(*groups)[i - 1], witnesses);
   };
@@ -56,7 +55,7 @@ absl::StatusOr<Testimony> JudgeWitnesses(Cluster& cluster, const ArchiveWitnesse
     if (reply.history().has_witness()) *testimony.witnesses.Add() = reply.history().witness();
     if (!status.ok() || i == 0) return status;
     shifts.insert(clocks.shift_s = reply.shift_s());
-    clocks.log_s = std::max(clocks.log_s, SecondBelow(reply.log_time(), reply.shift_s()));
+    times_s.insert(SecondBelow(reply.log_time(), reply.shift_s()));
     return CheckCovered((*groups)[i - 1], CoveredBy(reply));
   };
   const absl::Status status = Overlap(groups->size() + 1, kReadsInFlight, ask, take);
@@ -67,7 +66,10 @@ absl::StatusOr<Testimony> JudgeWitnesses(Cluster& cluster, const ArchiveWitnesse
     return absl::UnavailableError("a group has given no witness of its history");
   }
   clocks.wall.until_s = SecondAbove(static_cast<uint64_t>(cluster.Wall()), 0);
-  if (shifts.size() == 1) testimony.clocks = clocks;
+  if (shifts.size() != 1) return testimony;
+  clocks.log_s = *times_s.rbegin();
+  clocks.spread_s = clocks.log_s - *times_s.begin();
+  testimony.clocks = clocks;
   return testimony;
 }
 

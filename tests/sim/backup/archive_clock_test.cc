@@ -22,6 +22,33 @@ class ArchiveClocks : public ArchiveSite {
     return static_cast<uint64_t>(site.host.Wall() / kSecond) - 1;
   }
   bool IsRefused(uint64_t at_s) const { return absl::IsOutOfRange(ItemsAt(at_s).status()); }
+  bool CanBeNamed(uint64_t at_s) const {
+    backup::Archive named = Read();
+    backup::WithdrawForNamedTime(named.state);
+    return !absl::IsOutOfRange(backup::CheckRestorable(named, at_s));
+  }
+  // Two nodes return from an outage, and a time server soon corrects the clock of one. They cannot
+  // tell that from a jump, so log time goes on from its last stamp. The third node then takes over
+  // some groups, and only those get the true time.
+  void LetSomeGroupsLag() {
+    SimCluster& cluster = site.simulation.cluster();
+    archiver.reset();
+    cluster.KillAll(Death::kProcess);
+    site.simulation.RunFor(100 * kSecond);
+    cluster.SetClock(1, -kMonth);
+    cluster.Start(0);
+    cluster.Start(1);
+    site.simulation.RunFor(kSecond / 4);
+    cluster.SetClock(1, 0);
+    site.simulation.RunFor(8 * kSecond);
+    site.ItemsOf(kTable);  // A write on a dead connection would end as unknown.
+    Churn();
+    cluster.Start(2);
+    site.simulation.RunFor(5 * kSecond);
+    Must(RequestOf(absl::StrCat("transfer { group: 1 node: ", cluster.IdOf(2), " }")),
+         Target::Group(1));
+    site.simulation.RunFor(2 * kSecond);
+  }
   void Repair() {
     RepairTime();
     site.simulation.RunFor(3 * kSecond);
@@ -100,9 +127,43 @@ TEST_F(ArchiveClocks, WhileTheClocksDifferTheLastSecondCannotBeNamed) {
   Churn();
   WorkFor(20 * kSecond).IgnoreError();
   EXPECT_EQ(ItemsAt(Latest()).value(), site.ItemsOf(kTable));
-  backup::Archive named = Read();
-  backup::WithdrawForNamedTime(named.state);
-  EXPECT_TRUE(absl::IsOutOfRange(backup::CheckRestorable(named, Latest())));
+  EXPECT_FALSE(CanBeNamed(Latest()));
+}
+
+TEST_F(ArchiveClocks, SecondsAreRefusedWhileOnlySomeGroupsLag) {
+  const uint64_t outage_s = WallSecondOf(site) + 20;
+  LetSomeGroupsLag();
+  WorkFor(30 * kSecond).IgnoreError();
+  ASSERT_GT(Latest(), outage_s);
+  EXPECT_FALSE(CanBeNamed(outage_s));
+  EXPECT_EQ(ItemsAt(Latest()).value(), site.ItemsOf(kTable));
+  Boot(0);
+  WorkFor(10 * kSecond).IgnoreError();
+  EXPECT_TRUE(IsRefused(outage_s));
+  ChurnAndArchive();
+  ExpectMarks();
+}
+
+TEST_F(ArchiveClocks, ALagOfSomeGroupsIsNoticedWithoutASave) {
+  const uint64_t outage_s = WallSecondOf(site) + 20;
+  LetSomeGroupsLag();
+  RestartArchiver();
+  WorkFor(4 * kSecond).IgnoreError();
+  Boot(0);
+  WorkFor(30 * kSecond).IgnoreError();
+  EXPECT_TRUE(IsRefused(outage_s));
+  ChurnAndArchive();
+  ExpectMarks();
+}
+
+TEST_F(ArchiveClocks, ALagBeginsAtAnIdleGroupsLastStamp) {
+  StepUntil([&] { return state.notes().clocks().log_s() >= Latest() + 7; });
+  const uint64_t stamped_s = Latest() + 2;
+  Boot(-kMonth);
+  WorkFor(20 * kSecond).IgnoreError();
+  ASSERT_GT(Latest(), stamped_s);
+  EXPECT_FALSE(CanBeNamed(stamped_s));
+  ExpectMarks();
 }
 
 TEST_F(ArchiveClocks, AnArchiveThatEndedInTheFutureIsNotTheLatest) {

@@ -2,6 +2,7 @@
 // bank's past seconds must fit its books, and the last second of each table must equal the table.
 #include <algorithm>
 
+#include "client/backup/archive/clocks.h"
 #include "client/backup/archive/keeper.h"
 #include "tests/sim/random/part.h"
 #include "tests/sim/random/workloads/books.h"
@@ -12,6 +13,9 @@ namespace {
 
 // A node whose clock is further from the others than this does not lead.
 constexpr Micros kArchiveSkew = kSecond / 2;
+// After restarts beside a wrong clock, log time may lag. Archivers compare whole seconds, and
+// tolerate five.
+constexpr Micros kToleratedLag = 6 * kSecond;
 
 class Archives final : public Books {
  public:
@@ -167,10 +171,14 @@ class Archives final : public Books {
   }
 
   void ExpectSecond(uint64_t at_s, bool restores) {
-    for (const backup::Archive& archive : past_) {
+    const bool may_lag = stage_.plan.Has("clock-jump");
+    for (backup::Archive& archive : past_) {
+      backup::WithdrawForNamedTime(archive.state);
       const absl::Status restorable = backup::CheckRestorable(archive, at_s);
       if (restorable.ok()) continue;
-      Require(stage_.plan.Has("short-journals") && archive.state.gaps() > 0, restorable.ToString());
+      const bool trimmed = stage_.plan.Has("short-journals") && archive.state.gaps() > 0;
+      const bool lagged = may_lag && !archive.state.notes().clocks().withdrawn().empty();
+      Require(trimmed || lagged, restorable.ToString());
       return Note("seconds in a gap");
     }
     std::vector<ItemsByKey> tables;
@@ -178,7 +186,8 @@ class Archives final : public Books {
     for (const backup::Archive& archive : past_)
       tables.push_back(restores ? Restore(archive, at_s) : ByKey(ItemsAt(archive, at_s)));
     const Micros at = static_cast<Micros>(at_s) * kSecond;
-    ExpectMoment({at - kArchiveSkew, at + kArchiveSkew, /*by_clocks=*/true}, tables[0], tables[1]);
+    const Micros until = at + kArchiveSkew + (may_lag ? kToleratedLag : 0);
+    ExpectMoment({at - kArchiveSkew, until, /*by_clocks=*/true}, tables[0], tables[1]);
     Note("seconds");
   }
 
