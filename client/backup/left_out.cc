@@ -136,6 +136,11 @@ Sentences PastLeftOut(const ArchiveListing& listing, const std::vector<Archive>&
       sentences.push_back(absl::StrCat("warning: ", archive.damage.message()));
     }
     if (choice.latest) NameLostEnd(archive, sentences);
+    if (choice.latest && archive.state.notes().clocks().differs_from_s() != 0) {
+      sentences.push_back(
+          "warning: log time and the clocks differ, so table " + archive.table().name() +
+          " may lack some writes that precede its newest ones. See \"Wrong clocks\" in RUNBOOK.md");
+    }
   }
   NameOtherArchives(listing, chosen, choice, sentences);
   for (const absl::Status& why : listing.unreadable) {

@@ -45,6 +45,18 @@ void LimitArchiveWarnings(std::vector<std::string>& warnings) {
   warnings.push_back(absl::StrCat("has ", more, " more such warnings about archives"));
 }
 
+// Returns how far the upper median of the nodes' clocks is ahead of ours. Log time follows the
+// lower one, so it may agree with our clock while both are wrong.
+uint64_t ClockDoubt_s(const Node& node) {
+  std::vector<int64_t> offsets_us = {0};
+  for (const api::Node& peer : node.directory().Base().nodes()) {
+    if (const auto offset_us = node.transport().ClockOffset_us(peer.id()))
+      offsets_us.push_back(*offset_us);
+  }
+  std::ranges::sort(offsets_us);
+  return std::max<int64_t>(offsets_us[offsets_us.size() / 2], 0) / kSecond_us;
+}
+
 }  // namespace
 
 // Any thread may use it.
@@ -95,6 +107,7 @@ struct Archivers::Shared {
   bool had_journals = false;  // At the start. It is set before any thread begins.
   std::atomic<uint64_t> failures = 0;
   std::atomic<uint64_t> gaps = 0;
+  std::atomic<uint64_t> clock_doubt_s = 0;
   std::mutex mutex;
   std::weak_ptr<client::Client> shared_client;  // It lives while a job runs. Guarded by `mutex`.
 };
@@ -151,6 +164,7 @@ class Archivers::Job {
     };
     options.saved = [this](const client::backup::ArchiveState& state) { Saved(state); };
     options.deletion_begun = [this] { return deleting(); };
+    options.clock_doubt_s = [this] { return shared_.clock_doubt_s.load(); };
     options.remark = [this](const std::string& text) {
       spdlog::warn("archive table={} news=\"{}\"", table_.name(), absl::CEscape(text));
     };
@@ -271,6 +285,7 @@ void Archivers::Follow(const Node& node, Clock& clock) {
         std::ranges::any_of(node.directory().Base().tables(), &api::Table::recovery_days);
     waits_until_ = clock.Monotonic() + (shared_->had_journals ? shared_->options.start_wait_us : 0);
   }
+  shared_->clock_doubt_s = ClockDoubt_s(node);
   std::map<uint32_t, End> ends;
   std::erase_if(archivers_, [&](const auto& entry) {
     if (!entry.second->ended()) return false;

@@ -183,10 +183,11 @@ class Node(NodeProcess, CommandLine):
         self.data, self.arguments = pathlib.Path(data), arguments
         self.start()
 
-    def start(self):
+    def start(self, wait=True):
         listens = [f"--{name}-listen={self.address(name)}" for name in PORTS]
         self.launch("--data", self.data, *listens, *self.arguments, **self.variables)
-        eventually("the node serves", self._serves)
+        if wait:
+            eventually("the node serves", self._serves)
 
     def _serves(self):
         if self.process.poll() is not None:

@@ -40,7 +40,7 @@ class Archiver::Impl {
       : cluster_(cluster),
         table_(std::move(table)),
         options_(std::move(options)),
-        tenure_(cluster, std::move(folder), table_, fence) {}
+        tenure_(cluster, std::move(folder), table_, fence, options_.clock_doubt_s) {}
 
   absl::Status Step() {
     if (ended()) return end_;
@@ -355,6 +355,10 @@ class Archiver::Impl {
     if (window && (state_.shards().empty() || NewestBaseOf(state_) == nullptr)) {
       add("has a gap in", "no write after " + SecondText(window->until_s) +
                               " can be restored until its new backup is complete");
+    }
+    if (state_.notes().clocks().differs_from_s() != 0) {
+      add("can restore no recent second from",
+          "log time and the clocks differ. See \"Wrong clocks\" in RUNBOOK.md");
     }
     if (taking_.Lasts(kTroublePatience_us)) add("cannot take a new backup for", taking_.text());
     if (scrubbing_.Lasts(kTroublePatience_us)) add("cannot check the files of", scrubbing_.text());

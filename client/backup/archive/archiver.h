@@ -50,6 +50,8 @@ struct ArchiverOptions {
   // These two get sentences for the log: good news, and gaps or damage.
   std::function<void(const std::string&)> inform = [](const std::string&) {};
   std::function<void(const std::string&)> remark = [](const std::string&) {};
+  // The cluster's other clocks suggest that this machine's is so far behind.
+  std::function<uint64_t()> clock_doubt_s = [] { return 0; };
 };
 
 class Archiver {

@@ -260,6 +260,9 @@ absl::StatusOr<std::vector<Archive>> ChooseArchives(const ArchiveListing& listin
     std::string more = UnreadableText(listing);
     for (const Archive* archive : candidates->at(name)) {
       if (CheckRestorable(*archive, at_s).ok()) fitting.push_back(archive);
+      if (IsWithdrawn(archive->state, at_s)) {
+        more += ". Log time and the clocks differed then: see \"Wrong clocks\" in RUNBOOK.md";
+      }
       if (!archive->damage.ok()) more = absl::StrCat(". ", archive->damage.message());
     }
     if (fitting.size() == before) {

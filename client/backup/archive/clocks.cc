@@ -59,6 +59,10 @@ void EndDifference(ClockNotes& notes, uint64_t log_s) {
   notes.clear_differs_from_s();
 }
 
+bool SomeGroupLags(const ClockReading& reading, uint64_t highest_s) {
+  return highest_s - reading.spread_s + kClockTolerance_s < reading.wall.from_s + reading.doubt_s;
+}
+
 void CompareWithWall(ArchiveState& state, const ClockReading& reading, uint64_t elapsed_s) {
   ClockNotes& notes = *state.mutable_notes()->mutable_clocks();
   const TimeSpan wall = reading.wall;
@@ -69,7 +73,7 @@ void CompareWithWall(ArchiveState& state, const ClockReading& reading, uint64_t 
   const uint64_t since_s =
       wall.from_s - std::min(wall.from_s, std::max(advance_s, elapsed_s) + kClockTolerance_s);
   const bool ahead = log_s > wall.until_s + kClockTolerance_s;
-  const bool behind = highest_s - reading.spread_s + kClockTolerance_s < wall.from_s;
+  const bool behind = SomeGroupLags(reading, highest_s);
   if (!ahead && !behind) {
     EndDifference(notes, log_s);
   } else if (!ahead || !WithdrawLeap(notes, log_s, since_s, wall.until_s) || behind) {
@@ -122,7 +126,7 @@ void CutRepairedStretches(ArchiveState& state) {
 
 bool ClocksDiffer(const ClockReading& reading) {
   return reading.log_s > reading.wall.until_s + kClockTolerance_s ||
-         reading.log_s - reading.spread_s + kClockTolerance_s < reading.wall.from_s;
+         SomeGroupLags(reading, reading.log_s);
 }
 
 // A restarted group may go on from its last stamp, which precedes the last reading. The seconds
@@ -133,6 +137,14 @@ void NoteDifference(ArchiveState& state) {
   const uint64_t complete_s = state.stretches().empty() ? 0 : state.stretches().rbegin()->until_s();
   const uint64_t stamped_s = notes.log_s() - std::min(notes.log_s(), kIdleStampAge_s);
   notes.set_differs_from_s(std::clamp(complete_s, stamped_s, notes.log_s()) + 1);
+}
+
+bool IsWithdrawn(const ArchiveState& state, uint64_t at_s) {
+  const ClockNotes& notes = state.notes().clocks();
+  return std::ranges::any_of(notes.withdrawn(), [&](const ArchiveSeconds& seconds) {
+    return seconds.shift_s() == notes.shift_s() && seconds.from_s() <= at_s &&
+           at_s <= seconds.until_s();
+  });
 }
 
 void WithdrawForNamedTime(ArchiveState& state) {

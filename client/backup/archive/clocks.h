@@ -16,6 +16,7 @@ struct ClockReading {
   uint64_t shift_s = 0;
   TimeSpan wall;          // The archiver's clock before it asked, and after the answers.
   uint64_t spread_s = 0;  // The lowest log time is so far below the highest.
+  uint64_t doubt_s = 0;   // The archiver's clock may be so far behind.
 };
 
 // `elapsed_s` have passed since the last reading by a monotonic clock; 0 if another archiver took
@@ -27,6 +28,7 @@ void CutRepairedStretches(ArchiveState& state);
 bool ClocksDiffer(const ClockReading& reading);
 // They have differed at some time since the last reading.
 void NoteDifference(ArchiveState& state);
+bool IsWithdrawn(const ArchiveState& state, uint64_t at_s);
 // For a reader that names a time: also withdraws the period of a difference that still lasts, and
 // makes no exception for the last second. Only a restore of the latest state may use these.
 void WithdrawForNamedTime(ArchiveState& state);

@@ -108,6 +108,7 @@ absl::StatusOr<Testimony> Tenure::Judge(const ArchiveWitnesses& witnesses) {
   if (!view_.upgraded && witnesses.empty()) return Testimony();
   absl::StatusOr<Testimony> testimony = JudgeWitnesses(cluster_, witnesses);
   if (testimony.ok() && testimony->other_history) return Leave();
+  if (testimony.ok() && testimony->clocks) testimony->clocks->doubt_s = clock_doubt_s_();
   return testimony;
 }
 

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <utility>
@@ -29,8 +30,14 @@ struct StartWait {
 
 class Tenure {
  public:
-  Tenure(Cluster& cluster, Location folder, const api::Table& table, uint64_t fence)
-      : cluster_(cluster), folder_(std::move(folder)), table_(table), fence_(fence) {}
+  // `clock_doubt_s` as in ArchiverOptions.
+  Tenure(Cluster& cluster, Location folder, const api::Table& table, uint64_t fence,
+         std::function<uint64_t()> clock_doubt_s)
+      : cluster_(cluster),
+        folder_(std::move(folder)),
+        table_(table),
+        fence_(fence),
+        clock_doubt_s_(std::move(clock_doubt_s)) {}
 
   // Not ok: the tenure is over. NotFound: the journal is gone. Aborted: another archiver must go
   // on.
@@ -77,6 +84,7 @@ class Tenure {
   const Location folder_;
   const api::Table& table_;
   const uint64_t fence_;
+  const std::function<uint64_t()> clock_doubt_s_;
   std::string cluster_id_;
   PlaceView view_;
   Location archive_;

@@ -47,6 +47,7 @@ bool WillReach(const backup::ArchiveListing& listing, const std::vector<std::str
     const auto window = backup::WindowOf(archive.state);
     return (names.empty() || std::ranges::count(names, archive.table().name()) != 0) &&
            archive.ended_s == 0 && window && window->until_s < at_s &&
+           !backup::IsWithdrawn(archive.state, at_s) &&
            absl::Now() - TimeOfSecond(window->until_s) <= kLiveArchiveAge;
   });
 }

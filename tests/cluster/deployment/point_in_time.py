@@ -259,5 +259,28 @@ def a_bank_is_restored_to_every_second(place):
     print(f"the bank was restored to {len(seconds)} seconds, {different} of them different; {len(earlier)} transfers", flush=True)
 
 
+def seconds_are_refused_while_two_clocks_disagree(place):
+    """Only the node with the earlier clock leads, so log time and the archiver's clock are wrong alike."""
+    nodes = [start_skewed(place, 0, "--groups=1")]
+    nodes += [start_skewed(place, index, f"--seed={nodes[0].address('peer')}") for index in (1, 2)]
+    use(place, *nodes)
+    place.fastpath("cluster wait --nodes 3")
+    place.fastpath("table create orders --partition-key id:N --recovery 1d")
+    await_archives(place, ["orders"])
+    for node in nodes:
+        node.kill()
+    time.sleep(10)
+    nodes[0].variables["RELEASE_CLOCK_SHIFT_S"] = "-10"
+    nodes[0].start(wait=False)
+    nodes[1].start()
+    before = int(time.time()) - 1
+    put_all(place, "orders", [dict(id=1)])
+    export = "fastpath export orders - --archive archive --at"
+    eventually("the write is archived", lambda: place.sh(f"{export} latest"))
+    assert "the clocks differed then" in place.sh(f"{export} @{before}", code=1)
+    assert "may lack some writes" in place.sh(f"{export} latest 2>&1")
+    eventually("status warns", lambda: "can restore no recent second" in str(place.status()))
+
+
 SCENARIOS = [somebody_overwrote_good_data, an_archive_that_fails_is_told_and_refuses_no_write,
-             a_recovered_cluster_begins_new_archives, a_bank_is_restored_to_every_second]
+             a_recovered_cluster_begins_new_archives, a_bank_is_restored_to_every_second, seconds_are_refused_while_two_clocks_disagree]

@@ -136,6 +136,7 @@ TEST_F(ArchiveClocks, SecondsAreRefusedWhileOnlySomeGroupsLag) {
   WorkFor(30 * kSecond).IgnoreError();
   ASSERT_GT(Latest(), outage_s);
   EXPECT_FALSE(CanBeNamed(outage_s));
+  EXPECT_THAT(warnings, ::testing::Contains(::testing::HasSubstr("the clocks differ")));
   EXPECT_EQ(ItemsAt(Latest()).value(), site.ItemsOf(kTable));
   Boot(0);
   WorkFor(10 * kSecond).IgnoreError();
