@@ -267,6 +267,8 @@ def seconds_are_refused_while_two_clocks_disagree(place):
     place.fastpath("cluster wait --nodes 3")
     place.fastpath("table create orders --partition-key id:N --recovery 1d")
     await_archives(place, ["orders"])
+    nodes[1].kill()
+    place.fastpath("table create later --partition-key id:N")  # So the first node has the longer logs, and can be elected.
     for node in nodes:
         node.kill()
     time.sleep(10)
