@@ -136,7 +136,8 @@ Sentences PastLeftOut(const ArchiveListing& listing, const std::vector<Archive>&
       sentences.push_back(absl::StrCat("warning: ", archive.damage.message()));
     }
     if (choice.latest) NameLostEnd(archive, sentences);
-    if (choice.latest && archive.state.notes().clocks().differs_from_s() != 0) {
+    const bool whole = archive.has_last_writes && choice.at_s == LatestTimeOf(archive);
+    if (choice.latest && !whole && archive.state.notes().clocks().differs_from_s() != 0) {
       sentences.push_back(
           "warning: log time and the clocks differ, so table " + archive.table().name() +
           " may lack some writes that precede its newest ones. See \"Wrong clocks\" in RUNBOOK.md");

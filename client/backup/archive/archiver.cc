@@ -186,9 +186,13 @@ class Archiver::Impl {
     }
     const absl::StatusOr<uint64_t> present_s = follower_->Present();
     if (!present_s.ok()) return present_s.status();
-    if (last_s_ == 0) last_s_ = *present_s;
+    if (last_s_ == 0) last_s_ = follower_->closed() ? follower_->until_s() : *present_s;
     absl::Status status = follower_->Read(/*all=*/true);
     const uint64_t needed_s = std::max(last_s_, stretch().bases().rbegin()->from_s());
+    const bool compares_clocks = !state_.notes().witnesses().empty();
+    if (follower_->until_s() < needed_s && compares_clocks && !follower_->closed()) {
+      status.Update(follower_->CloseIfStill(needed_s));
+    }
     if (follower_->until_s() < needed_s) return status;
     if (!(status = Describe()).ok()) return status;
     status = Save();

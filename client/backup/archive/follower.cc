@@ -21,6 +21,7 @@ constexpr int kRestsPerWait = 3;
 constexpr size_t kChangeOverheadBytes = 192;
 constexpr size_t kCopiesOfChange = 3;  // In the buffer, in the upload, and while that grows.
 constexpr Micros kStarvedLimit_us = 30 * kSecond_us;
+constexpr uint64_t kAwaitedLag_s = 15;  // A longer lag is sure to withdraw its seconds.
 
 absl::Status NoMemoryForJournal() {
   return absl::UnavailableError("other archives hold the node's memory for background work");
@@ -58,7 +59,10 @@ JournalFollower::JournalFollower(Cluster& cluster, const ArchiveState& state, si
   for (const ArchiveShard& shard : state.shards()) {
     shards_[shard.id()] = {.after = shard.after(), .until_s = shard.until_s()};
   }
-  if (following()) shift_s_ = state.stretches().rbegin()->shift_s();
+  if (!following()) return;
+  const ArchiveStretch& stretch = *state.stretches().rbegin();
+  shift_s_ = stretch.shift_s();
+  if (stretch.until_s() > until_s()) closed_s_ = stretch.until_s();
 }
 
 Cluster::Pending JournalFollower::Ask(uint32_t id, api::ReadStreamRequest::From from) {
@@ -121,6 +125,23 @@ absl::StatusOr<uint64_t> JournalFollower::Present() {
   return present_s;
 }
 
+absl::Status JournalFollower::CloseIfStill(uint64_t last_s) {
+  const auto asked = [&](const auto& shard) { return still_at_s_.contains(shard.first); };
+  if (!std::ranges::all_of(shards_, asked)) {
+    return ReadEnds([&](uint32_t id, const api::Reply& reply) {
+      still_at_s_[id] = SecondAbove(reply.log_time(), reply.shift_s());
+      return absl::OkStatus();
+    });
+  }
+  for (const auto& [id, shard] : shards_) {
+    if (shard.until_s < still_at_s_.at(id)) return absl::OkStatus();
+  }
+  if (gap_.empty() && until_s() + kAwaitedLag_s < last_s) {
+    closed_s_ = std::max(last_s, highest_clock_s_);
+  }
+  return absl::OkStatus();
+}
+
 // Those that have waited longest come first, so that a full buffer starves no shard.
 std::vector<uint32_t> JournalFollower::DueShards(Micros now) const {
   std::vector<uint32_t> ids;
@@ -133,6 +154,7 @@ std::vector<uint32_t> JournalFollower::DueShards(Micros now) const {
 }
 
 absl::Status JournalFollower::Read(bool all) {
+  if (closed()) return absl::OkStatus();
   absl::Status failure;
   Micros now = cluster_.Monotonic();
   std::vector<uint32_t> ids = DueShards(all ? INT64_MAX : now);
@@ -231,6 +253,7 @@ absl::Status JournalFollower::Collect(uint32_t id, const api::ReadStreamResult& 
       return absl::OkStatus();
     }
     shard.after = record.sequence();
+    still_at_s_.clear();
     starved_since_ = INT64_MAX;
   }
   shard.after = page.after();
@@ -255,6 +278,7 @@ void JournalFollower::MovePast(uint32_t id, const api::ReadStreamResult& page) {
   if (!split) return;
   const Shard successor{.after = page.before_stream() ? 0 : page.last(), .until_s = shard.until_s};
   shards_.erase(id);
+  still_at_s_.clear();
   for (const uint32_t next : page.successors()) shards_[next] = successor;
 }
 
@@ -283,12 +307,13 @@ void JournalFollower::Stop() {
   gap_.clear();
   repaired_ = false;
   highest_clock_s_ = 0;
+  still_at_s_.clear();
 }
 
 uint64_t JournalFollower::until_s() const {
   uint64_t lowest = UINT64_MAX;
   for (const auto& [id, shard] : shards_) lowest = std::min(lowest, shard.until_s);
-  return lowest;
+  return std::max(lowest, closed_s_);
 }
 
 void JournalFollower::PutShardsInto(ArchiveState& state) const {

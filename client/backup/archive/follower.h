@@ -48,6 +48,10 @@ class JournalFollower {
   // Returns a second that includes every write that was acknowledged before the call. It also lets
   // idle groups advance their bounds.
   absl::StatusOr<uint64_t> Present();
+  // For a deleted table whose groups' log times are far apart (DESIGN.md "A deleted table"). Call
+  // it between reads. Once the journal has stood still, until_s() becomes at least `last_s`.
+  absl::Status CloseIfStill(uint64_t last_s);
+  bool closed() const { return closed_s_ != 0; }  // Nothing is read any more.
   // Reads the shards that are due, or `all`, until it has caught up, is full, or has worked for a
   // second. A shard that fails is tried later, and the others go on.
   absl::Status Read(bool all);
@@ -102,6 +106,8 @@ class JournalFollower {
   std::map<uint32_t, Shard> shards_;  // By id. Together they have each bucket once.
   uint64_t shift_s_ = 0;
   uint64_t highest_clock_s_ = 0;
+  std::map<uint32_t, uint64_t> still_at_s_;  // Each shard's log time, asked after the last record.
+  uint64_t closed_s_ = 0;
   ChangeBuffer buffer_;
   uint32_t page_records_;  // It asks for fewer while pages do not fit into the buffer.
   size_t page_bytes_ = MemoryBudget::kPageBytes;  // The last page with records took so much budget.

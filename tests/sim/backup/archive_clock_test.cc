@@ -30,11 +30,11 @@ class ArchiveClocks : public ArchiveSite {
   // Two nodes return from an outage, and a time server soon corrects the clock of one. They cannot
   // tell that from a jump, so log time goes on from its last stamp. The third node then takes over
   // some groups, and only those get the true time.
-  void LetSomeGroupsLag() {
+  void LetSomeGroupsLag(Micros outage = 100 * kSecond) {
     SimCluster& cluster = site.simulation.cluster();
     archiver.reset();
     cluster.KillAll(Death::kProcess);
-    site.simulation.RunFor(100 * kSecond);
+    site.simulation.RunFor(outage);
     cluster.SetClock(1, -kMonth);
     cluster.Start(0);
     cluster.Start(1);
@@ -48,6 +48,15 @@ class ArchiveClocks : public ArchiveSite {
     Must(RequestOf(absl::StrCat("transfer { group: 1 node: ", cluster.IdOf(2), " }")),
          Target::Group(1));
     site.simulation.RunFor(2 * kSecond);
+  }
+  // The lag is longer than a deletion waits. Returns the table's last items.
+  ItemsByKey DeleteDuringALag() {
+    LetSomeGroupsLag(600 * kSecond);
+    WorkFor(5 * kSecond).IgnoreError();
+    for (int i = 0; i < 5; ++i) Churn();
+    ItemsByKey last = site.ItemsOf(kTable);
+    DeleteTheTable();
+    return last;
   }
   void Repair() {
     RepairTime();
@@ -155,6 +164,43 @@ TEST_F(ArchiveClocks, ALagOfSomeGroupsIsNoticedWithoutASave) {
   EXPECT_TRUE(IsRefused(outage_s));
   ChurnAndArchive();
   ExpectMarks();
+}
+
+TEST_F(ArchiveClocks, ATableThatIsDeletedDuringALagKeepsItsLastWrites) {
+  const ItemsByKey last = DeleteDuringALag();
+  EXPECT_TRUE(absl::IsNotFound(StepToTheEnd()));
+  EXPECT_TRUE(Read().has_last_writes);
+  EXPECT_EQ(ItemsAt(Latest()).value(), last);
+  EXPECT_FALSE(CanBeNamed(Latest() - 1));
+  ExpectMarks();
+}
+
+TEST_F(ArchiveClocks, ALaterArchiverKeepsTheEndOfALaggingTable) {
+  const ItemsByKey last = DeleteDuringALag();
+  const uint64_t deleted_s = static_cast<uint64_t>(site.host.Wall() / kSecond);
+  store->fate = [&](const std::string&, const backup::FilePath&) {
+    return Latest() >= deleted_s ? WatchedStore::kFails : WatchedStore::kWorks;
+  };
+  StepUntil([&] { return Latest() >= deleted_s; });
+  ASSERT_FALSE(archiver->ended());
+  store->fate = [](const std::string&, const backup::FilePath&) { return WatchedStore::kWorks; };
+  Churn();
+  archiver = NewArchiver();
+  EXPECT_TRUE(absl::IsNotFound(StepToTheEnd()));
+  EXPECT_TRUE(Read().has_last_writes);
+  EXPECT_EQ(ItemsAt(Latest()).value(), last);
+}
+
+TEST_F(ArchiveClocks, ALaggingTableEndsOnlyWhenItsJournalStandsStill) {
+  DeleteDuringALag();
+  for (int steps = 0; steps < 30; ++steps) {
+    Churn();
+    archiver->Step().IgnoreError();
+    ASSERT_FALSE(archiver->ended());
+  }
+  const ItemsByKey last = site.ItemsOf(kTable);
+  EXPECT_TRUE(absl::IsNotFound(StepToTheEnd()));
+  EXPECT_EQ(ItemsAt(Latest()).value(), last);
 }
 
 TEST_F(ArchiveClocks, ALagBeginsAtAnIdleGroupsLastStamp) {
