@@ -98,7 +98,8 @@ class CreateOrDelete : public MultiCall<CreateOrDelete> {
       late.reply.mutable_message()->append(
           ". The cluster waits up to two minutes for its archive to get its last writes, and then "
           "deletes it without them. A node that has just started needs up to a minute. Otherwise "
-          "`fastpath cluster status` tells what is wrong");
+          "`fastpath cluster status` tells what is wrong. If log time is behind the clocks, "
+          "`fastpath cluster repair-time --forward` helps");
       *late.reply.mutable_table() = last_;
     }
     done_(std::move(late));

@@ -130,8 +130,7 @@ bool EndedBeforeARepair(const ArchiveListing& listing, const Archive& archive, u
 
 absl::Status NotAtThatTime(const std::string& table, const std::vector<TimeSpan>& spans,
                            uint64_t at_s, const std::string& more = "") {
-  const std::string has =
-      spans.empty() ? "has no complete backup yet" : "reaches " + SpansText(spans);
+  const std::string has = spans.empty() ? "offers no time yet" : "reaches " + SpansText(spans);
   return absl::OutOfRangeError(absl::StrCat("table ", table, " cannot be restored to ",
                                             SecondText(at_s), ": its archive ", has, more));
 }

@@ -253,7 +253,7 @@ absl::Status JournalFollower::Collect(uint32_t id, const api::ReadStreamResult& 
       return absl::OkStatus();
     }
     shard.after = record.sequence();
-    still_at_s_.clear();
+    if (!record.transaction().empty()) still_at_s_.clear();
     starved_since_ = INT64_MAX;
   }
   shard.after = page.after();

@@ -49,7 +49,7 @@ class JournalFollower {
   // idle groups advance their bounds.
   absl::StatusOr<uint64_t> Present();
   // For a deleted table whose groups' log times are far apart (DESIGN.md "A deleted table"). Call
-  // it between reads. Once the journal has stood still, until_s() becomes at least `last_s`.
+  // it between reads. After a pause in its transactions, until_s() becomes at least `last_s`.
   absl::Status CloseIfStill(uint64_t last_s);
   bool closed() const { return closed_s_ != 0; }  // Nothing is read any more.
   // Reads the shards that are due, or `all`, until it has caught up, is full, or has worked for a
@@ -106,7 +106,8 @@ class JournalFollower {
   std::map<uint32_t, Shard> shards_;  // By id. Together they have each bucket once.
   uint64_t shift_s_ = 0;
   uint64_t highest_clock_s_ = 0;
-  std::map<uint32_t, uint64_t> still_at_s_;  // Each shard's log time, asked after the last record.
+  // Each shard's log time, asked after the last record of a transaction was read.
+  std::map<uint32_t, uint64_t> still_at_s_;
   uint64_t closed_s_ = 0;
   ChangeBuffer buffer_;
   uint32_t page_records_;  // It asks for fewer while pages do not fit into the buffer.

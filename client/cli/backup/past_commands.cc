@@ -127,6 +127,15 @@ void PrintPastDone(const Context& context, const BackupArguments& arguments, con
   }
 }
 
+void WarnIfEndIsWithdrawn(const backup::Archive& archive) {
+  const auto& stretches = archive.state.stretches();
+  if (stretches.empty() || !backup::IsWithdrawn(archive.state, stretches.rbegin()->until_s())) {
+    return;
+  }
+  PrintNote("warning: log time and the clocks differed, so the newest state of table " +
+            archive.table().name() + " has no time. Use --at latest for it");
+}
+
 const char* StateOfArchive(const backup::Archive& archive) {
   if (archive.ended_s != 0) return "ended";
   const auto window = backup::WindowOf(archive.state);
@@ -177,6 +186,7 @@ Exit PrintWindows(Context& context, const BackupArguments& arguments) {
     const std::string cluster = absl::BytesToHexString(archive.state.cluster_id());
     const absl::Status& damage = damages[i];
     if (!damage.ok()) PrintNote(absl::StrCat("warning: ", damage.message()));
+    WarnIfEndIsWithdrawn(archive);
     const char* state = damage.ok() ? StateOfArchive(archive) : "damaged";
     const auto add_row = [&](const std::string& from, const std::string& until) {
       rows.push_back({table.name(), cluster.substr(0, 8), state,

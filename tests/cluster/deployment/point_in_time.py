@@ -281,6 +281,7 @@ def seconds_are_refused_while_two_clocks_disagree(place):
     eventually("the write is archived", lambda: place.sh(f"{export} latest"))
     assert "the clocks differed then" in place.sh(f"{export} @{before}", code=1)
     assert "may lack some writes" in place.sh(f"{export} latest 2>&1")
+    assert "Use --at latest" in place.sh("fastpath backup windows archive 2>&1")
     eventually("status warns", lambda: "can restore no recent second" in str(place.status()))
 
 

@@ -1,6 +1,7 @@
 // Archives of a cluster that has run with a wrong date.
 #include "client/backup/archive/clocks.h"
 #include "tests/sim/backup/archive_site.h"
+#include "tests/sim/bank.h"
 
 namespace fastpath::sim {
 namespace {
@@ -191,10 +192,20 @@ TEST_F(ArchiveClocks, ALaterArchiverKeepsTheEndOfALaggingTable) {
   EXPECT_EQ(ItemsAt(Latest()).value(), last);
 }
 
-TEST_F(ArchiveClocks, ALaggingTableEndsOnlyWhenItsJournalStandsStill) {
+TEST_F(ArchiveClocks, SingleWritesDoNotDelayTheEndOfALaggingTable) {
+  const ItemsByKey last = DeleteDuringALag();
+  for (int steps = 0; steps < 30 && !archiver->ended(); ++steps) {
+    Must(Put("late", "x"));
+    archiver->Step().IgnoreError();
+  }
+  EXPECT_TRUE(Read().has_last_writes);
+  EXPECT_THAT(ItemsAt(Latest()).value(), ::testing::IsSupersetOf(last));
+}
+
+TEST_F(ArchiveClocks, ALaggingTableEndsOnlyWhenItsTransactionsPause) {
   DeleteDuringALag();
   for (int steps = 0; steps < 30; ++steps) {
-    Churn();
+    Must(TransactWrite({TransactPut(std::to_string(steps), "x")}));
     archiver->Step().IgnoreError();
     ASSERT_FALSE(archiver->ended());
   }
