@@ -26,6 +26,12 @@ const Plan kMeetings[] = {
     {1, {"items", "stretched", "zone-loss", "split", "crash", "flap"}},
     {1, {"sdk-calls", "freeze", "firewall"}},
     {1, {"readers", "serializable", "sdk-retries", "budgets", "rollback", "recover"}},
+    // A node gets its first replica after the order to leave, and no other can take it over.
+    {1798770316085399,
+     {"absent-storage", "archives",    "expiry",       "half-open",   "keys",
+      "move",           "one-way",     "pause",        "projections", "reset",
+      "rollback",       "sdk-retries", "serializable", "skew",        "slow-links",
+      "split",          "stretched",   "transactions", "upgrade",     "zone-loss"}},
 };
 
 [[noreturn]] void RefuseSettings(const std::string& why) {

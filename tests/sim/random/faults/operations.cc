@@ -104,6 +104,7 @@ class MachineChange : public Fault {
 
   // Each machine must end as one serving node.
   void Mend() final {
+    mending_since_ = Now();
     Eventually([this] {
       std::set<uint32_t> running;
       for (size_t machine = 0; machine < cluster().size(); ++machine) {
@@ -130,6 +131,14 @@ class MachineChange : public Fault {
   }
 
  private:
+  // An empty node may be told to leave while a copy to it ends, or its heir may die. The cluster
+  // must then say why the removal waits. After a minute of that, the operator takes it back.
+  bool MustStay(uint32_t node, const api::ClusterResult& placement) {
+    const std::string& why = placement.waits_for();
+    return Now() > mending_since_ + kMinute && why.starts_with("no node can take over") &&
+           why.ends_with(absl::StrCat(" from node ", node));
+  }
+
   std::string Tidy(std::set<uint32_t> running) {
     const api::ClusterResult placement = Manage("");
     bool tidy = true;
@@ -137,7 +146,8 @@ class MachineChange : public Fault {
       const api::NodeSettings& node = share.settings();
       const bool runs = running.erase(node.node()) > 0;
       if (!share.live() && !runs) SetState(node.node(), "REMOVING");
-      if (runs && node.state() == api::NodeSettings::DRAINING) SetState(node.node(), "SERVING");
+      if (runs && (node.state() == api::NodeSettings::DRAINING || MustStay(node.node(), placement)))
+        SetState(node.node(), "SERVING");
       tidy = tidy && runs && node.state() == api::NodeSettings::SERVING;
     }
     return tidy && running.empty()
@@ -146,6 +156,7 @@ class MachineChange : public Fault {
   }
 
   bool begun_ = false;
+  Micros mending_since_ = 0;
 };
 
 // The stage has kept back all machines beyond the replication factor.
