@@ -721,7 +721,7 @@ TEST_F(CliTest, LargeItemsAreImportedHoweverManyMayBeOnTheirWay) {
   const std::string lines =
       R"(head -c 390000 /dev/zero | tr '\0' x | awk '{)"
       R"(for (i = 0; i < 400; ++i) print "{\"id\":\"" i "\",\"x\":\"" $0 "\"}"}' |)";
-  const Ran run = Fastpath("import books --in-flight 4096", lines);
+  const Ran run = Fastpath("import books --in-flight 4096 --timeout 60", lines);
   EXPECT_EQ(run.code, 0) << run.out;
   EXPECT_THAT(run.out, HasSubstr("imported 400 items"));
 }
