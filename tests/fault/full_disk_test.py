@@ -16,11 +16,12 @@ import subprocess
 import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "cluster/deployment"))
-from place import BIN, Node, commands_of, effort, eventually, folder  # noqa: E402
+from place import BIN, Node, commands_of, effort, eventually, folder, suspend  # noqa: E402
 
 UNSHARE = ["unshare", "--user", "--map-root-user", "--mount"]
 SKIPPED = 77
 SMALL_MIB = 100
+BALLAST = "fastpathd.ballast"
 BATCH_ITEMS, ITEM_BYTES = 10, 100_000
 
 
@@ -119,17 +120,41 @@ def all_disks_fill_and_a_table_is_deleted(cluster):
     cluster.expect_room()
 
 
-def another_program_fills_all_disks_and_items_are_deleted(cluster):
+def fill_all_but_the_ballast(cluster):
     cluster.start(SMALL_MIB, SMALL_MIB, SMALL_MIB)
     cluster.put_batches(SMALL_MIB // 3)
     for node in cluster.nodes:
-        eventually("the node has its ballast", lambda: (node.data / "fastpathd.ballast").exists())
+        eventually("the node has its ballast", (node.data / BALLAST).exists)
 
     def all_are_full():
         for node in cluster.nodes:
-            take_all_space(node.data)
+            suspend(node.process.pid)  # A node whose flush fails frees its ballast at once.
+            ballast = node.data / BALLAST
+            if ballast.exists() and ballast.stat().st_blocks:
+                take_all_space(node.data)
+            node.process.send_signal(signal.SIGCONT)
         return all(cluster.full())
     eventually("all disks are full", all_are_full, interval_s=0.1)
+
+
+def another_program_fills_all_disks_and_items_are_deleted(cluster):
+    fill_all_but_the_ballast(cluster)
+    cluster.delete_items()
+    cluster.expect_room()
+
+
+def another_program_takes_the_reserves_too_and_its_files_are_removed(cluster):
+    fill_all_but_the_ballast(cluster)
+
+    def all_are_exhausted():
+        for node in cluster.nodes:
+            (node.data / BALLAST).unlink(missing_ok=True)
+            take_all_space(node.data)
+        return cluster.fastpath("cluster", "status").count("Tables can still be deleted") == len(cluster.nodes)
+    eventually("no node offers to delete items", all_are_exhausted, interval_s=0.1)
+    for node in cluster.nodes:
+        (node.data / "other").unlink()
+    assert len(cluster.nodes[0].items("hoard")) >= SMALL_MIB // 3 * BATCH_ITEMS
     cluster.delete_items()
     cluster.expect_room()
 
@@ -159,7 +184,7 @@ def main():
             sys.exit(SKIPPED)
         os.execvpe("unshare", [*UNSHARE, sys.executable, "-B", *sys.argv], {**os.environ, "FASTPATH_OWN_MOUNTS": "1"})
     scenarios = (all_disks_fill_and_a_table_is_deleted, another_program_fills_all_disks_and_items_are_deleted,
-                 one_disk_fills_while_the_others_go_on)
+                 another_program_takes_the_reserves_too_and_its_files_are_removed, one_disk_fills_while_the_others_go_on)
     with concurrent.futures.ThreadPoolExecutor(len(scenarios)) as pool:
         list(pool.map(run, [scenario for scenario in scenarios if "".join(sys.argv[1:]) in scenario.__name__]))
 
