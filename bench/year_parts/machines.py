@@ -108,7 +108,7 @@ class Machines:
         self.sh(f"ln -sfn '{installed}' {host}/bin")
 
     def add_new_settings(self, host: str) -> None:
-        """The manual asks for these behind its balancer. The last release would refuse them."""
+        """The manual asks for these behind its balancer. Releases before command version 26 would refuse them."""
         self.sh(rf"sed -i -E 's/^#(\[gateway]|repeated_ids)/\1/' {host}/{CONFIG}")
 
     def announce(self, host: str) -> None:

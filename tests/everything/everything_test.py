@@ -10,6 +10,7 @@ import os
 import pathlib
 import random
 import re
+import subprocess
 import time
 import unittest
 
@@ -122,7 +123,7 @@ class Everything(unittest.TestCase):
         """One region follows the other. One gets a split and faults while it has one new node, the other while it has two."""
         regions = self.shuffled(list(self.world.regions))
         mixed = dict(zip(regions, self.shuffled((1, 2))))
-        versions = self.command_versions()
+        newest = int(re.search(r"command version (\d+)", subprocess.check_output([BIN / "fastpathd", "--version"], text=True))[1])
         steps = [(faults.upgraded_node, region, place) for region in regions for place in self.shuffled(range(3))]
         steps.insert(self.dice.randrange(len(steps) + 1), (faults.upgraded_pair,))
         for region in regions:
@@ -134,7 +135,7 @@ class Everything(unittest.TestCase):
                     self.mark(self.await_copies())
                     self.begin_split(region)
                     self.suffer((faults.killed_node, region, self.dice.randrange(3)), (self.dice.choice(self.outside),))
-        eventually("all nodes use a newer command version", lambda: min(self.command_versions()) > max(versions))
+        eventually("all nodes use today's command version", lambda: min(self.command_versions()) == newest)
 
     def command_versions(self):
         return [int(re.search(r"^fastpath_command_version\S* (\d+)", region.ask("/metrics", place=place)[1], re.M)[1])

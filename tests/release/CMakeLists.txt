@@ -1,6 +1,6 @@
 # Data, programs and requests of released versions keep working: README.md.
 # No precompiled header: the program must compile with its own includes, as a user's program does.
-foreach(source 2026-12-22/program.cc 2026-12-26/program.cc 2026-12-28/program.cc 2026-12-30/program.cc)
+foreach(source 2026-12-22/program.cc 2026-12-26/program.cc 2026-12-28/program.cc 2026-12-30/program.cc 2027-01-01/program.cc)
   get_filename_component(day ${source} DIRECTORY)
   add_executable(release_program_${day} ${source})
   target_compile_options(release_program_${day} PRIVATE -O0)
@@ -10,6 +10,7 @@ target_link_libraries(release_program_2026-12-22 PRIVATE fastpath_client)
 target_link_libraries(release_program_2026-12-26 PRIVATE fastpath_repository)
 target_link_libraries(release_program_2026-12-28 PRIVATE fastpath_repository)
 target_link_libraries(release_program_2026-12-30 PRIVATE fastpath_repository)
+target_link_libraries(release_program_2027-01-01 PRIVATE fastpath_repository)
 
 add_executable(release_split_program split_program.cc)
 target_compile_options(release_split_program PRIVATE -O0)
@@ -35,6 +36,7 @@ release_suite(protocol)
 release_suite(names)
 release_suite(splits)
 fastpath_needs(release_pair release_client release_names release_splits ${FASTPATH_WITH_PAIR})
+fastpath_needs(release_data release_data_sample PROGRAMS fastpath-pair)
 fastpath_needs(release_splits PROGRAMS release_split_program)
 
 # mixed_suite(KIND COMMAND...): the command runs beside the real servers of ${commit}.
@@ -46,8 +48,8 @@ function(mixed_suite kind)
 endfunction()
 
 set(python ${FASTPATH_DEBIAN_PYTHON} -B)
-set(commits d9b23a2 cda7e1d7)
-set(command_versions 19 25)
+set(commits d9b23a2 cda7e1d7 b807633f)
+set(command_versions 19 25 26)
 foreach(commit version IN ZIP_LISTS commits command_versions)
   foreach(upgraded 1 2)
     mixed_suite(api ${python} ${PROJECT_SOURCE_DIR}/tests/gateway/python/beside_release.py ${version})

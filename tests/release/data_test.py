@@ -13,7 +13,7 @@ afterwards. Then every group splits twice, and the answers are still the same.
 
 A new cluster restores backup.tar.xz, and finds the same state, without stream records and access keys.
 
-Then come the release's scenes (scenes.py): transactions that were killed half-way, mirrors, a trigger, and `fastpathd dev`.
+Then come the release's scenes (scenes.py), such as transactions that were killed half-way.
 """
 
 import json

@@ -54,7 +54,8 @@ def adopt(node, postgres):
 
     Only the server's id, the position of its slot and the ids of its catalogue change in the state.
     """
-    confirmed = state_of(node)[SLOT]["confirmed"]["S"]
+    state = state_of(node)
+    confirmed = state[SLOT]["confirmed"]["S"]
     while postgres.run(f"SELECT pg_switch_wal() > '{confirmed}'") != "t":
         postgres.run("SELECT pg_logical_emit_message(true, '', '')")
     position = postgres.run(f"SELECT lsn FROM pg_create_logical_replication_slot('{SLOT}', 'pgoutput')")
@@ -62,6 +63,8 @@ def adopt(node, postgres):
     node.fastpath("item", "update", "fastpath_pair", "--key", json.dumps(SLOT), "--if-exists",
                   "--set", f'system="{system}"', "--set", f'confirmed="{position}"')
     adopt_facts(node, postgres)
+    if definition := state.get(f"{SLOT}/definition"):
+        node.fastpath("--typed", "item", "put", "fastpath_pair", json.dumps(definition).replace(state[SLOT]["system"]["S"], system))
 
 
 def check_both_stores(node, postgres, daemon, expected):
@@ -97,7 +100,8 @@ def check_upgrade(programs, release, expected, postgres, below, split=False):
     keys = json.loads((release / "recording.json").read_text(encoding="utf-8"))["keys"]
     unpack(release / "killed.tar.xz", below)
     node = Node(programs, below / "node1", FASTPATH_KEY=keys["admin"])
-    before = copies_of(state_of(node))
+    state = state_of(node)
+    before, definition = copies_of(state), state.get(f"{SLOT}/definition")
     postgres.run((release / "postgres.sql").read_text(encoding="utf-8"))
     adopt(node, postgres)
     postgres.run(expected["while_stopped"])
@@ -107,6 +111,8 @@ def check_upgrade(programs, release, expected, postgres, below, split=False):
     with Daemon(release, node, postgres, keys["pair"]) as daemon:
         daemon.catch_up()
         assert copies_of(state_of(node)) == before and daemon.metric("rows_copied_total") == 0, "rows were copied again"
+        if definition:
+            assert state_of(node)[f"{SLOT}/definition"]["mappings"] == definition["mappings"], "the same file counts as an edit"
         check_both_stores(node, postgres, daemon, expected)
         check_names(release, daemon)
         for answer in expected["commands"]:

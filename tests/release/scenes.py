@@ -8,14 +8,17 @@ import json
 import pathlib
 import time
 
+import attempts
+import crashed
 import dev_folder
 import mirrors
+import settings
 import transactions
 import trigger
 from node import folder
 from recorded import clock_at, pack, unpack
 
-SCENES = {scene.__name__: scene for scene in (transactions, mirrors, trigger, dev_folder)}
+SCENES = {scene.__name__: scene for scene in (transactions, mirrors, trigger, dev_folder, crashed, attempts, settings)}
 
 
 def one_entry_a_line(value: object) -> str:

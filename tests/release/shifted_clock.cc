@@ -1,10 +1,13 @@
 // Preloaded into a program (LD_PRELOAD), adds $RELEASE_CLOCK_SHIFT_S seconds to its wall clock.
 // They may have a fraction. The data suite sets the clock back to the day of a release, because a
 // stream keeps its records for at most seven days. The monotonic clock stays as it is.
+// $RELEASE_HOST replaces the name of the host.
 #include <dlfcn.h>
 #include <time.h>
+#include <unistd.h>
 
 #include <cstdint>
+#include <cstdio>
 #include <cstdlib>
 
 extern "C" int clock_gettime(clockid_t clock, timespec* now) noexcept {
@@ -19,4 +22,12 @@ extern "C" int clock_gettime(clockid_t clock, timespec* now) noexcept {
     *now = {.tv_sec = time_ns / kSecond_ns, .tv_nsec = time_ns % kSecond_ns};
   }
   return result;
+}
+
+extern "C" int gethostname(char* name, size_t bytes) noexcept {
+  using Read = int (*)(char*, size_t);
+  const char* const host = std::getenv("RELEASE_HOST");
+  if (host == nullptr) return reinterpret_cast<Read>(dlsym(RTLD_NEXT, "gethostname"))(name, bytes);
+  std::snprintf(name, bytes, "%s", host);
+  return 0;
 }

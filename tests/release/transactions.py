@@ -1,4 +1,5 @@
 """A node that was killed amid transactions over two groups. Each adds 1 to two items of its own.
+Since command version 26 all of them also check one item in each group, and so share its lock.
 
 Today's node must complete the committed ones, drop the locks of the others, and still know their tokens.
 """
@@ -24,8 +25,10 @@ SYNC_S = 0.2  # During the recording each sync of the log takes this long, so th
 def send(node: Node, transaction: Json) -> tuple[int, Json]:
     add = {"TableName": TABLE, "UpdateExpression": "ADD n :one", "ExpressionAttributeValues": {":one": {"N": "1"}}}
     token = {"ClientRequestToken": transaction["token"]} if transaction["token"] else {}
+    checks = [{"ConditionCheck": {"TableName": TABLE, "Key": {"id": {"S": key}}, "ConditionExpression": "attribute_exists(n)"}}
+              for key in transaction.get("checks", [])]
     return try_call(node.ports["gateway"], "TransactWriteItems", **token,
-                    TransactItems=[{"Update": {**add, "Key": {"id": {"S": key}}}} for key in transaction["keys"]])
+                    TransactItems=[{"Update": {**add, "Key": {"id": {"S": key}}}} for key in transaction["keys"]] + checks)
 
 
 def changes_of(node: Node, kind: str) -> list[Json]:
@@ -42,7 +45,8 @@ def plan(node: Node) -> list[Json]:
         keys[change["shard"]].append(change["key"]["id"])
     # The last token is the encoded key of the first item. They share a bucket, which leads to two phases.
     tokens = dict(zip(KINDS, ("", "token-{}", "\x01{}\x00\x01")))
-    return [{"kind": kind, "keys": [first, second], "token": tokens[kind].format(first)}
+    checks = [keys[1].pop(), keys[2].pop()]
+    return [{"kind": kind, "keys": [first, second], "checks": checks, "token": tokens[kind].format(first)}
             for kind, first, second in zip(KINDS * ROUNDS, keys[1], keys[2])]
 
 
@@ -97,7 +101,8 @@ def record(programs: pathlib.Path, data: pathlib.Path) -> Json:
             each["state"] = "locked" if log.count(second) > log_before.count(second) else "sent"
     states = {(each["kind"], each["state"]) for each in transactions}
     assert states >= {(kind, state) for kind in KINDS for state in ("locked", "half written")}, f"record again: only {states}"
-    assert any(has_lock(node, each) for each in transactions), "record again: the engine's files have no lock"
+    # Of three holders, two are in one group.
+    assert sum(has_lock(node, each) for each in transactions) >= 3, "record again: the engine's files have no shared lock"
     return {"transactions": transactions}
 
 
@@ -115,4 +120,6 @@ def check(programs: pathlib.Path, data: pathlib.Path, expected: Json, clock: dic
     after = numbers_of(node.ports["gateway"], TABLE)
     assert after == {**numbers, **once}, f"a repeat was lost or counted twice: {after}"
     assert collections.Counter(change["key"]["id"] for change in changes_of(node, "MODIFY")) == once, "the stream differs"
+    for key in expected["transactions"][0].get("checks", []):
+        eventually(f"the shared lock of {key} ends", lambda: send(node, {"keys": [key], "token": ""})[0] == 200)
     node.kill()

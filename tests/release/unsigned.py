@@ -10,10 +10,10 @@ Json = Any
 SMALL_FILES = "[log]\nsegment_bytes = 1048576\n[engine]\nmemtable_bytes = 1048576\n"
 
 
-def start_node(programs: pathlib.Path, data: pathlib.Path, **variables: str) -> Node:
+def start_node(programs: pathlib.Path, data: pathlib.Path, *flags: str, **variables: str) -> Node:
     config = data.with_suffix(".toml")
     config.write_text(SMALL_FILES, encoding="utf-8")
-    return Node(programs, data, "--groups=2", "--insecure-no-auth", "--host=recorded", "--config", config, **variables)
+    return Node(programs, data, "--groups=2", "--insecure-no-auth", "--host=recorded", "--config", config, *flags, **variables)
 
 
 def try_call(port: int, operation: str, **request: Json) -> tuple[int, Json]:

@@ -1,5 +1,6 @@
 """Runs a mirror or a trigger in the background."""
 
+import contextlib
 import os
 import signal
 import subprocess
@@ -32,9 +33,15 @@ class Worker:
 
         eventually(lambda: f"{what}\n{self._said()}", runs_and_holds, interval_s=0.1)
 
+    def health(self) -> tuple[int, str]:
+        """The status is 0 until the worker listens."""
+        with contextlib.suppress(ConnectionError):
+            return ask(self.port, "/healthz")
+        return 0, ""
+
     def metrics(self) -> list[str]:
         """Waits until the worker is healthy, and returns its metrics as lines of metrics.txt."""
-        self.wait_until("it is healthy", lambda: ask(self.port, "/healthz")[0] == 200)
+        self.wait_until("it is healthy", lambda: self.health()[0] == 200)
         lines = ask(self.port, "/metrics")[1].splitlines()
         return [f"{line.removeprefix('# TYPE ')} table=" for line in lines if line.startswith("# TYPE ")]
 

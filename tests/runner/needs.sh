@@ -66,9 +66,19 @@ unpack_release() {
   mv "$tree.new" "$tree"
 }
 
+# offer_release VARIABLE COMMIT: builds the commit's programs and exports their folder, unless the variable is set.
+offer_release() {
+  local tree=$root/.build/released-$2
+  if [[ -z ${!1:-} ]] && unpack_release "$2"; then
+    root=$tree with_tests=OFF build release fastpathd fastpath fastpath-pair
+    export "$1=$tree/.build/release/bin"
+  fi
+}
+
 # build_released: builds the released programs that the chosen suites run. release_splits and
-# hybrid_migrations need the clients of the last release before splits. everything, fault_held_version,
-# hybrid_fills, bench_year and fault_operations need the last release, and the mixed suites the one in their names.
+# hybrid_migrations need the clients of the last release before splits. fault_held_version and hybrid_fills need
+# the one with command version 25. everything, bench_year and fault_operations need the last release, and the mixed
+# suites the one in their names.
 build_released() {
   local tree=$root/.build/released-c603aa2 commit
   if [[ -z ${FASTPATH_RELEASED:-} && ${suites[*]} =~ release_splits|hybrid_migrations ]] && unpack_release c603aa2; then
@@ -81,16 +91,13 @@ build_released() {
     root=$tree with_tests=OFF build release fastpath fastpath-pair release_split_program
     export FASTPATH_RELEASED=$tree/.build/release/bin
   fi
-  for commit in d9b23a2 cda7e1d7; do
+  for commit in d9b23a2 cda7e1d7 b807633f; do
     if [[ ${suites[*]} == *mixed_$commit* ]] && unpack_release "$commit"; then
       root=$root/.build/released-$commit with_tests=OFF build release fastpathd
     fi
   done
-  tree=$root/.build/released-cda7e1d7
-  if [[ -z ${FASTPATH_LAST_RELEASE:-} && ${suites[*]} =~ everything|fault_operations|fault_held_version|hybrid_fills|bench_year ]] && unpack_release cda7e1d7; then
-    root=$tree with_tests=OFF build release fastpathd fastpath fastpath-pair
-    export FASTPATH_LAST_RELEASE=$tree/.build/release/bin
-  fi
+  [[ ! ${suites[*]} =~ fault_held_version|hybrid_fills ]] || offer_release FASTPATH_RELEASE_25 cda7e1d7
+  [[ ! ${suites[*]} =~ everything|fault_operations|bench_year ]] || offer_release FASTPATH_LAST_RELEASE b807633f
   [[ -z ${FASTPATH_RELEASED:-} ]] || export FASTPATH_OLD_BIN=${FASTPATH_OLD_BIN:-$FASTPATH_RELEASED}
   [[ -z ${FASTPATH_LAST_RELEASE:-} ]] ||
     export FASTPATH_OLD_SERVER=${FASTPATH_OLD_SERVER:-$FASTPATH_LAST_RELEASE/fastpathd}

@@ -28,7 +28,7 @@ BALLAST = 4000  # A copy reads two pages before its first pause.
 SLOWLY = ("--backfill-rows-per-second", "1")
 SEEDS = 'write_behind = { name = "name" }\nseed_drafts = true\ndelete_ends_drafts = true\n'
 REWRITE = "ALTER TABLE $t ALTER price TYPE int USING price + 100"  # The stream brings none of these values.
-RELEASED = os.environ.get("FASTPATH_LAST_RELEASE")
+RELEASED = os.environ.get("FASTPATH_RELEASE_25")
 
 
 def octal(data: bytes) -> str:
