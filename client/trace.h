@@ -14,17 +14,14 @@ namespace fastpath::client {
 class TraceScope {
  public:
   explicit TraceScope(std::string id) : outer_(std::exchange(Slot(), std::move(id))) {}
-  ~TraceScope() { Slot() = std::move(outer_); }
+  ~TraceScope() { Slot().swap(outer_); }
   TraceScope(const TraceScope&) = delete;
   TraceScope& operator=(const TraceScope&) = delete;
 
   static const std::string& Current() { return Slot(); }  // Empty outside of any scope.
 
  private:
-  static std::string& Slot() {
-    static thread_local std::string id;
-    return id;
-  }
+  static std::string& Slot();
 
   std::string outer_;
 };

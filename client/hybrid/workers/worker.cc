@@ -3,13 +3,24 @@
 #include <future>
 #include <utility>
 
+#include "client/internal/io/blocked_signals.h"
+
 namespace fastpath::hybrid {
+namespace {
+
+template <class... Arguments>
+std::jthread ThreadWithoutSignals(Arguments... arguments) {
+  const client::internal::BlockedSignals blocked;
+  return std::jthread(std::move(arguments)...);
+}
+
+}  // namespace
 
 Worker::Worker(Body body) { Start(std::move(body)); }
 
 Worker::Worker(std::stop_source stop) : stop_(std::move(stop)) {}
 
-void Worker::Start(Body body) { thread_ = std::jthread(std::move(body), token()); }
+void Worker::Start(Body body) { thread_ = ThreadWithoutSignals(std::move(body), token()); }
 
 void Worker::Stop() {
   RequestStop();
@@ -32,7 +43,7 @@ bool SleepFor(std::chrono::steady_clock::duration pause, const std::stop_token& 
 void RunOrAbandon(std::function<void()> call, std::chrono::steady_clock::duration timeout) {
   std::packaged_task<void()> task(std::move(call));
   const std::future<void> done = task.get_future();
-  std::jthread(std::move(task)).detach();
+  ThreadWithoutSignals(std::move(task)).detach();
   done.wait_for(timeout);
 }
 

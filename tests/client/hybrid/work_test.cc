@@ -160,6 +160,13 @@ TEST(AnyStop, ItsOwnStopDoesNotReachTheCauses) {
   EXPECT_FALSE(cause.stop_requested());
 }
 
+TEST(Worker, LeavesSignalsToTheThreadsOfTheProgram) {
+  sigset_t mask;
+  Worker([&](const std::stop_token&) { pthread_sigmask(SIG_BLOCK, nullptr, &mask); }).Stop();
+  EXPECT_EQ(sigismember(&mask, SIGTERM), 1);
+  EXPECT_EQ(sigismember(&mask, SIGSEGV), 0);
+}
+
 [[noreturn]] void ExitAfterSignals(std::initializer_list<int> signals) {
   const std::stop_token stop = StopOnSignals();
   if (stop.stop_requested() || stop != StopOnSignals()) std::_Exit(1);

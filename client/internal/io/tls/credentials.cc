@@ -22,6 +22,12 @@ constexpr int kSecurityLevel = 2;                        // No SHA-1, no RSA bel
 constexpr char kCiphers[] =
     "TLS_AES_128_GCM_SHA256:TLS_CHACHA20_POLY1305_SHA256:TLS_AES_256_GCM_SHA384";
 
+// A client may sign in and use TLS while the program exits. The process's first call of OpenSSL
+// decides about its clean-up, so this runs before the program's own constructors.
+[[gnu::constructor(101)]] void KeepOpenSslAtExit() {
+  OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
+}
+
 absl::Status BadFile(const std::string& file, const std::string& why) {
   ERR_clear_error();
   return absl::InvalidArgumentError(absl::StrCat(file, ": ", why));
@@ -153,7 +159,7 @@ std::string TakeOpenSslError() {
 
 absl::StatusOr<std::shared_ptr<const TlsCredentials>> TlsCredentials::Read(
     const TlsFiles& files, const std::vector<std::string>& node_hosts) {
-  OPENSSL_init_ssl(OPENSSL_INIT_NO_ATEXIT, nullptr);  // A client's thread may run during exit.
+  ERR_clear_error();  // Those of the program.
   auto read = std::make_shared<TlsCredentials>();
   SSL_CTX* context = SSL_CTX_new(TLS_method());
   read->context_.reset(context, SSL_CTX_free);
