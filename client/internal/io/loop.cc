@@ -16,6 +16,7 @@
 
 #include "client/fork.h"
 #include "client/internal/busy_poll.h"
+#include "client/internal/io/blocked_signals.h"
 #include "client/internal/io/fork_pause.h"
 #include "client/internal/io/key_watch.h"
 #include "client/internal/io/ports.h"
@@ -73,6 +74,7 @@ class AsioLoop : public Loop {
         busy_poll_(options.busy_poll.count()) {
     core_.emplace(std::move(options), Ports{&clock_, &random_, &executor_, &dialer_});
     key_watch_.emplace(*core_, *this);
+    const BlockedSignals blocked;
     thread_ = std::thread([this] { RunThread(); });
     pthread_setname_np(thread_.native_handle(), "fastpath-client");
     fork_pause_.emplace(*this);

@@ -6,6 +6,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "client/internal/io/blocked_signals.h"
 #include "client/internal/io/ports.h"
 #include "client/internal/io/socket.h"
 #include "partition/protocol/frame.h"
@@ -213,6 +214,7 @@ struct Dialing : std::enable_shared_from_this<Dialing> {
       return;
     }
     asio::error_code ignored;
+    ::fcntl(socket.tcp().native_handle(), F_SETFD, FD_CLOEXEC);
     socket.tcp().non_blocking(true, ignored);
     socket.tcp().set_option(tcp::no_delay(true), ignored);
     // Notices in seconds that the peer is gone; by default the kernel takes fifteen minutes.
@@ -268,6 +270,7 @@ void TcpDialer::Dial(const std::string& address,
         [dialing](const asio::error_code& error) { dialing->Connected(error); });
     return;
   }
+  const BlockedSignals blocked;  // The first name starts a thread.
   dialing->resolver.async_resolve(
       host, port, [dialing](const asio::error_code& error, tcp::resolver::results_type found) {
         if (error) {
