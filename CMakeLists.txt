@@ -1,34 +1,39 @@
 cmake_minimum_required(VERSION 3.25)
-project(fastpath VERSION 0.3.0 LANGUAGES CXX)
+project(fastpath VERSION 0.4.0 LANGUAGES CXX) # It is also the soname, so each release has its own.
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
-set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
-if(NOT CMAKE_BUILD_TYPE)
-  set(CMAKE_BUILD_TYPE Release)
-endif()
 
 # Another project that fetches this one gets the target fastpath::client, and builds nothing else.
 if(PROJECT_IS_TOP_LEVEL)
   set(others OFF)
 else()
   set(others ON)
-  set(CMAKE_FIND_PACKAGE_TARGETS_GLOBAL ON) # That project links the client's dependencies, too.
 endif()
 option(FASTPATH_CLIENT_ONLY "Build the C++ client and nothing else" ${others})
+option(FASTPATH_REPOSITORY "With FASTPATH_CLIENT_ONLY: build the repository too" OFF)
 set(FASTPATH_TESTS AUTO CACHE STRING "Build the tests: ON, OFF, or AUTO if all their packages are installed")
 option(FASTPATH_BENCH "Build the benchmarks" ON)
 option(FASTPATH_UNITS "Compile sources in groups: faster from nothing, slower after an edit" ON)
 set(FASTPATH_EDITED "" CACHE STRING "Sources to compile outside their groups, such as raft/log.cc")
 set(FASTPATH_SANITIZE "" CACHE STRING "Sanitizers to build with: address,undefined or thread")
 option(FASTPATH_FUZZ "Build the fuzz targets with libFuzzer: needs clang" OFF)
-
-# Release keeps assertions: a broken invariant must stop the node, not go on.
 set(FASTPATH_OPTIMIZE 2 CACHE STRING "The compiler's level of optimisation in a release build")
-set(CMAKE_CXX_FLAGS_RELEASE "-O${FASTPATH_OPTIMIZE}")
+
+if(PROJECT_IS_TOP_LEVEL)
+  set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
+  if(NOT CMAKE_BUILD_TYPE)
+    set(CMAKE_BUILD_TYPE Release)
+  endif()
+  # Release keeps assertions: a broken invariant must stop the node, not go on.
+  set(CMAKE_CXX_FLAGS_RELEASE "-O${FASTPATH_OPTIMIZE}")
+  find_program(CCACHE ccache)
+else()
+  include(cluster/package/embedded.cmake)
+endif()
 # Replicas must compute alike on all processors. On x86-64 char is signed, and a * b + c is rounded twice.
 if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
   add_compile_options(-fsigned-char -ffp-contract=off)
@@ -56,8 +61,7 @@ if(FASTPATH_FUZZ)
   add_compile_options(-fsanitize=fuzzer-no-link -fno-sanitize-recover=undefined)
 endif()
 
-find_program(CCACHE ccache)
-if(CCACHE)
+if(PROJECT_IS_TOP_LEVEL AND CCACHE)
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CCACHE})
   add_compile_options(-fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=) # So that checkouts share objects.
   if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
@@ -67,11 +71,11 @@ endif()
 
 set(THREADS_PREFER_PTHREAD_FLAG ON)
 find_package(Threads REQUIRED)
-find_package(absl REQUIRED)
-find_package(Protobuf REQUIRED)
+include(cluster/package/fastpath-dependencies.cmake)
+fastpath_find_protobuf(REQUIRED)
 
 # Every include is written from the project's root: #include "raft/raft.h".
-include_directories(${PROJECT_SOURCE_DIR})
+include_directories(BEFORE ${PROJECT_SOURCE_DIR})
 
 add_custom_target(fastpath_generated) # The linters need only these.
 
@@ -98,14 +102,18 @@ function(fastpath_protos target)
   add_dependencies(${target} ${target}_protos)
   add_dependencies(fastpath_generated ${target}_protos)
   target_include_directories(${target} SYSTEM PUBLIC $<BUILD_INTERFACE:${PROJECT_BINARY_DIR}>)
-  target_link_libraries(${target} PUBLIC protobuf::libprotobuf)
+  fastpath_link_protobuf(${target})
 endfunction()
 
 include(cluster/compiling.cmake)
+include(cluster/package/libraries.cmake)
 
 if(FASTPATH_CLIENT_ONLY)
   add_subdirectory(partition)
   add_subdirectory(client)
+  if(PROJECT_IS_TOP_LEVEL)
+    add_subdirectory(cluster/package)
+  endif()
   return()
 endif()
 add_subdirectory(raft)

@@ -12,7 +12,12 @@ target_link_libraries(fastpath_client PUBLIC fastpath_model Threads::Threads abs
 fastpath_above_model(fastpath_client)
 # Simulations link their own loop, so the real one must be an object file by itself.
 set_source_files_properties(internal/io/loop.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+fastpath_use_asio(fastpath_client PRIVATE)
+fastpath_shared(client fastpath fastpath_client fastpath_model)
 
+if(FASTPATH_REPOSITORY OR NOT FASTPATH_CLIENT_ONLY)
+  include(hybrid/libraries.cmake)
+endif()
 if(FASTPATH_CLIENT_ONLY)
   return()
 endif()
@@ -47,7 +52,7 @@ fastpath_above_model(fastpath_process)
 find_package(prometheus-cpp REQUIRED)
 add_library(fastpath_monitoring STATIC monitoring/http_server.cc monitoring/metrics_page.cc)
 target_link_libraries(fastpath_monitoring PUBLIC fastpath_model Threads::Threads prometheus-cpp::core)
-target_compile_definitions(fastpath_monitoring PRIVATE ASIO_STANDALONE ASIO_NO_DEPRECATED ASIO_DISABLE_STD_ALIGNED_ALLOC)
+fastpath_use_asio(fastpath_monitoring PRIVATE)
 fastpath_above_model(fastpath_monitoring)
 
 # Backups. The server's gateway uses them too.
@@ -88,44 +93,12 @@ add_executable(fastpath cli/main.cc)
 target_link_libraries(fastpath PRIVATE fastpath_cli fastpath_build_version)
 fastpath_hot_first(fastpath cli triggers mirror backup client aws formats model)
 
-# The pair with PostgreSQL has three libraries. Applications link fastpath_repository, and the program
-# fastpath-pair links fastpath_pair. Both use fastpath_hybrid. tests/style/rules.py has the same folders.
-find_package(PkgConfig REQUIRED)
-pkg_check_modules(libpq REQUIRED IMPORTED_TARGET libpq)
-find_package(tomlplusplus REQUIRED)
+# fastpath-pair. Only its own library logs, so that the repository leaves an application's spdlog alone.
 find_package(spdlog REQUIRED)
-
-# Programs that use the installed archives need only prometheus-cpp's shared library, since no installed
-# header includes it. Debian's package of its headers would bring them a web server.
-get_target_property(configuration prometheus-cpp::core IMPORTED_CONFIGURATIONS)
-list(GET configuration 0 configuration)
-get_target_property(FASTPATH_PROMETHEUS_SONAME prometheus-cpp::core IMPORTED_SONAME_${configuration})
-set(FASTPATH_PROMETHEUS_SONAME ${FASTPATH_PROMETHEUS_SONAME} PARENT_SCOPE)
-
-# hybrid_library(NAME patterns...): a library of the sources in hybrid/ that match.
-function(hybrid_library name)
-  list(TRANSFORM ARGN PREPEND hybrid/ OUTPUT_VARIABLE patterns)
-  file(GLOB sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} ${patterns})
-  list(REMOVE_ITEM sources hybrid/commands/main.cc)
-  add_library(${name} STATIC ${sources})
-  target_link_libraries(${name} PUBLIC fastpath_client absl::str_format
-                        PRIVATE absl::time PkgConfig::libpq spdlog::spdlog $<BUILD_INTERFACE:prometheus-cpp::core>)
-  # client/internal/io/ports.h says why asio needs these.
-  target_compile_definitions(${name} PRIVATE ASIO_STANDALONE ASIO_NO_DEPRECATED ASIO_DISABLE_STD_ALIGNED_ALLOC)
-  fastpath_above_model(${name})
-endfunction()
-
-hybrid_library(fastpath_hybrid workers/*.cc postgres/*.cc mapping/*.cc join/*.cc state/*.cc rows/*.cc
-               wait/*.cc wait.cc)
-target_link_libraries(fastpath_hybrid PRIVATE tomlplusplus::tomlplusplus
-                      INTERFACE $<INSTALL_INTERFACE:-l:${FASTPATH_PROMETHEUS_SONAME}>)
-
-hybrid_library(fastpath_repository repository/*.cc repository/internal/*.cc reports/*.cc)
-target_link_libraries(fastpath_repository PUBLIC fastpath_hybrid)
-
-hybrid_library(fastpath_pair projector/*.cc verify/*.cc setup/*.cc write_behind/*.cc modes/*.cc daemon/*.cc
-               commands/*.cc)
-target_link_libraries(fastpath_pair PUBLIC fastpath_hybrid fastpath_monitoring CLI11::CLI11 PRIVATE fastpath_process fastpath_usage)
+fastpath_hybrid_library(fastpath_pair projector/*.cc verify/*.cc setup/*.cc write_behind/*.cc modes/*.cc daemon/*.cc
+                        commands/*.cc)
+target_link_libraries(fastpath_pair PUBLIC fastpath_hybrid fastpath_monitoring CLI11::CLI11
+                      PRIVATE fastpath_process fastpath_usage spdlog::spdlog)
 add_executable(fastpath-pair hybrid/commands/main.cc)
 target_link_libraries(fastpath-pair PRIVATE fastpath_pair fastpath_build_version)
 fastpath_hot_first(fastpath-pair pair hybrid client model)

@@ -11,16 +11,16 @@ function(fastpath_precompile target)
     <absl/strings/str_split.h> <condition_variable> <filesystem> <fstream> <future> <random> <thread>
     <absl/strings/str_cat.h> <absl/types/span.h> <google/protobuf/message.h> ${ARGN}
     [["partition/command.pb.h"]])
-  if(CCACHE)
+  if(PROJECT_IS_TOP_LEVEL AND CCACHE)
     set_property(TARGET ${target} PROPERTY CXX_COMPILER_LAUNCHER ${PROJECT_SOURCE_DIR}/cluster/without-old-pch ${CCACHE})
   endif()
 endfunction()
 # Programs get the flags of libraries, or they could not share those headers.
 set(CMAKE_CXX_COMPILE_OPTIONS_PIE ${CMAKE_CXX_COMPILE_OPTIONS_PIC})
 
-# assign_units(NAME MOST sources...): divides the sources evenly among the units NAME0, NAME1 and so on. An edited
+# fastpath_assign_units(NAME MOST sources...): divides the sources evenly among the units NAME0, NAME1 and so on. An edited
 # source is compiled alone, and leaves a gap, so that the other units stay the same.
-function(assign_units name most)
+function(fastpath_assign_units name most)
   list(LENGTH ARGN count)
   set(place 0)
   foreach(source ${ARGN})
@@ -55,8 +55,8 @@ function(fastpath_units)
         list(APPEND hot ${source})
       endif()
     endforeach()
-    assign_units(hot ${FASTPATH_UNIT_SOURCES} ${hot})
-    assign_units(cold 1000 ${cold})
+    fastpath_assign_units(hot ${FASTPATH_UNIT_SOURCES} ${hot})
+    fastpath_assign_units(cold 1000 ${cold})
     set_source_files_properties(${CMAKE_CURRENT_BINARY_DIR}/CMakeFiles/${target}.dir/Unity/unity_cold0_cxx.cxx
                                 PROPERTIES COMPILE_OPTIONS "${FASTPATH_COLD_OPTIONS}")
     set_target_properties(${target} PROPERTIES UNITY_BUILD ${FASTPATH_UNITS} UNITY_BUILD_MODE GROUP)

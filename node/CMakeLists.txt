@@ -56,10 +56,7 @@ target_sources(fastpath_gateway PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/console_file
 add_library(fastpath_node STATIC ${io})
 target_link_libraries(fastpath_node PUBLIC fastpath_node_core fastpath_gateway prometheus-cpp::core
                       fastpath_process Threads::Threads)
-# asio 1.22 otherwise pairs aligned_alloc with operator delete where no standard
-# header came before it.
-target_compile_definitions(fastpath_node PUBLIC ASIO_STANDALONE ASIO_NO_DEPRECATED
-                           ASIO_DISABLE_STD_ALIGNED_ALLOC)
+fastpath_use_asio(fastpath_node PUBLIC)
 
 # The server's two commands for a stopped node's files.
 file(GLOB commands CONFIGURE_DEPENDS debug/*.cc recover/*.cc)

@@ -4,8 +4,9 @@ file(GLOB pure CONFIGURE_DEPENDS model/*.cc expression/*.cc commands/*.cc reques
 add_library(fastpath_model STATIC ${pure})
 fastpath_protos(fastpath_model api.proto command.proto)
 add_library(fastpath::model ALIAS fastpath_model)
-target_compile_features(fastpath_model PUBLIC cxx_std_20)
-target_include_directories(fastpath_model PUBLIC $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}>)
+fastpath_offer_headers(fastpath_model)
+# protobuf's registry points into a shared object with these messages for good, so dlclose must leave it loaded.
+target_link_options(fastpath_model INTERFACE "$<$<NOT:$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>>:LINKER:-z,nodelete>")
 target_link_libraries(fastpath_model PUBLIC absl::status absl::statusor absl::strings
                       absl::flat_hash_map absl::inlined_vector absl::int128)
 find_package(OpenSSL REQUIRED COMPONENTS Crypto)

@@ -1,5 +1,5 @@
 # The rules of `cmake --install`, and the Debian packages that cpack makes with them: fastpath-server,
-# fastpath (the command line), fastpath-pair and libfastpath-client-dev.
+# fastpath (the command line), fastpath-pair, libfastpathVERSION and libfastpath-client-dev.
 include(GNUInstallDirs)
 include(CMakePackageConfigHelpers)
 set(CMAKE_INSTALL_DEFAULT_DIRECTORY_PERMISSIONS
@@ -8,56 +8,10 @@ set(CMAKE_INSTALL_DEFAULT_DIRECTORY_PERMISSIONS
 # Tests and benchmarks need not be built to install.
 set(CMAKE_SKIP_INSTALL_ALL_DEPENDENCY ON PARENT_SCOPE)
 
-# --- dev: find_package(fastpath), target fastpath::client.
-set(cmake_folder ${CMAKE_INSTALL_LIBDIR}/cmake/fastpath)
-set_target_properties(fastpath_client PROPERTIES EXPORT_NAME client)
-set_target_properties(fastpath_model PROPERTIES EXPORT_NAME model)
-foreach(library fastpath_client fastpath_model)
-  target_include_directories(
-    ${library} INTERFACE $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}/fastpath>)
-endforeach()
-install(TARGETS fastpath_client fastpath_model EXPORT fastpath
-        ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT dev)
-install(EXPORT fastpath NAMESPACE fastpath:: FILE fastpath-targets.cmake
-        DESTINATION ${cmake_folder} COMPONENT dev)
-configure_package_config_file(fastpath-config.cmake.in fastpath-config.cmake
-                              INSTALL_DESTINATION ${cmake_folder} NO_SET_AND_CHECK_MACRO)
-# Programs for an earlier version still compile: tests/release checks that.
-write_basic_package_version_file(fastpath-config-version.cmake COMPATIBILITY SameMajorVersion)
-install(FILES ${CMAKE_CURRENT_BINARY_DIR}/fastpath-config.cmake
-              ${CMAKE_CURRENT_BINARY_DIR}/fastpath-config-version.cmake
-        DESTINATION ${cmake_folder} COMPONENT dev)
-# Programs include them by the same paths as here: #include "client/client.h". Only headers that the
-# client's own headers need are installed.
-file(GLOB headers CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/client/*.h)
-install(FILES ${headers} DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/fastpath/client COMPONENT dev)
-file(GLOB primitives CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/client/primitives/*.h)
-install(FILES ${primitives}
-        DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/fastpath/client/primitives COMPONENT dev)
-foreach(header consumer_groups reader stream_batch subscription)
-  install(FILES ${CMAKE_SOURCE_DIR}/client/streams/${header}.h
-          DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/fastpath/client/streams COMPONENT dev)
-endforeach()
-install(FILES ${CMAKE_SOURCE_DIR}/partition/model/number.h
-              ${CMAKE_SOURCE_DIR}/partition/model/value.h
-        DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/fastpath/partition/model COMPONENT dev)
-install(FILES ${CMAKE_SOURCE_DIR}/partition/expression/placeholders.h
-        DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/fastpath/partition/expression COMPONENT dev)
-install(FILES ${CMAKE_BINARY_DIR}/partition/api.pb.h ${CMAKE_SOURCE_DIR}/partition/api.proto
-        DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/fastpath/partition COMPONENT dev)
-
-# The component `repository`, target fastpath::repository. Only its users need libpq.
-set_target_properties(fastpath_repository PROPERTIES EXPORT_NAME repository)
-set_target_properties(fastpath_hybrid PROPERTIES EXPORT_NAME hybrid)
-install(TARGETS fastpath_repository fastpath_hybrid EXPORT fastpath-repository
-        ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT dev)
-install(EXPORT fastpath-repository NAMESPACE fastpath:: DESTINATION ${cmake_folder} COMPONENT dev)
-foreach(name repository/* reports/* wait wait/last_commits projector/last_commits mapping/pair_config mapping/key_template
-             mapping/query* postgres/change postgres/position postgres/postgres postgres/types postgres/values)
-  file(GLOB headers CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/client/hybrid/${name}.h)
-  cmake_path(GET name PARENT_PATH folder)
-  install(FILES ${headers} DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/fastpath/client/hybrid/${folder} COMPONENT dev)
-endforeach()
+include(install-libraries.cmake)
+if(FASTPATH_CLIENT_ONLY)
+  return()
+endif()
 
 # --- cli, server and pair.
 install(TARGETS fastpath RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT cli)
@@ -101,17 +55,17 @@ fastpath_package_pages(pair fastpath-pair client/hybrid/README.md client/hybrid/
                        client/hybrid/WRITE_BEHIND.md client/hybrid/OPERATING.md client/hybrid/DESIGN.md
                        client/hybrid/MOVING.md)
 fastpath_package_pages(dev libfastpath-client-dev client/README.md client/API.md client/STREAMS.md
-                       client/hybrid/REPOSITORY.md)
+                       client/LINKING.md client/hybrid/REPOSITORY.md)
 
 # --- cpack.
 set(CPACK_GENERATOR DEB)
 set(CPACK_PACKAGE_VENDOR Fastpath)
 set(CPACK_PACKAGE_CONTACT "Fastpath maintainers <maintainers@fastpath.invalid>")
 set(CPACK_PACKAGING_INSTALL_PREFIX /usr)
-set(CPACK_COMPONENTS_ALL server cli pair dev)
+set(CPACK_COMPONENTS_ALL server cli pair library dev)
 set(CPACK_STRIP_FILES ON)
 set(CPACK_INSTALL_DEFAULT_DIRECTORY_PERMISSIONS ${CMAKE_INSTALL_DEFAULT_DIRECTORY_PERMISSIONS})
-set(CPACK_PRE_BUILD_SCRIPTS ${CMAKE_CURRENT_SOURCE_DIR}/etc-of-root.cmake)
+set(CPACK_PRE_BUILD_SCRIPTS ${CMAKE_CURRENT_SOURCE_DIR}/etc-of-root.cmake ${CMAKE_CURRENT_SOURCE_DIR}/dev-without-library.cmake)
 set(CPACK_DEB_COMPONENT_INSTALL ON)
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
@@ -150,14 +104,23 @@ Follows PostgreSQL's logical replication, so that what is committed there
 appears in Fastpath. The service is neither enabled nor started by the
 installation.")
 
+# The name has the version, so programs that were linked with different releases can be installed together.
+set(CPACK_DEBIAN_LIBRARY_PACKAGE_NAME libfastpath${PROJECT_VERSION})
+set(CPACK_DEBIAN_LIBRARY_PACKAGE_SECTION libs)
+set(library ${CMAKE_CURRENT_BINARY_DIR}/library)
+file(CONFIGURE OUTPUT ${library}/triggers CONTENT "activate-noawait ldconfig\n")
+set(CPACK_DEBIAN_LIBRARY_PACKAGE_CONTROL_EXTRA ${library}/triggers)
+set(CPACK_DEBIAN_PACKAGE_GENERATE_SHLIBS ON)
+set(CPACK_COMPONENT_LIBRARY_DESCRIPTION
+    "replicated key-value store: the shared libraries
+The C++ client, and the repository over PostgreSQL and Fastpath.")
+
 set(CPACK_DEBIAN_DEV_PACKAGE_NAME libfastpath-client-dev)
 set(CPACK_DEBIAN_DEV_PACKAGE_SECTION libdevel)
-# Debian names the package of libNAME.so.1.0 libNAME1.0.
-string(REPLACE ".so." "" prometheus_package ${FASTPATH_PROMETHEUS_SONAME})
-set(CPACK_DEBIAN_DEV_PACKAGE_DEPENDS "libabsl-dev, libprotobuf-dev, libssl-dev, ${prometheus_package}")
-set(CPACK_DEBIAN_DEV_PACKAGE_RECOMMENDS "libpq-dev, libspdlog-dev, libtomlplusplus-dev, pkg-config")
+set(CPACK_DEBIAN_DEV_PACKAGE_DEPENDS "libabsl-dev, libprotobuf-dev, libssl-dev, ${CPACK_DEBIAN_LIBRARY_PACKAGE_NAME}")
+set(CPACK_DEBIAN_DEV_PACKAGE_RECOMMENDS "libpq-dev, pkg-config")
 set(CPACK_COMPONENT_DEV_DESCRIPTION
     "replicated key-value store: the C++ client
-Static libraries, their headers, and find_package(fastpath) for CMake. The
+Headers, static libraries, and the files for CMake and pkg-config. The
 repository over PostgreSQL and Fastpath needs the recommended packages.")
 include(CPack)

@@ -9,6 +9,11 @@ add_test(NAME package_find_package
          COMMAND ${holding_build} ${CMAKE_CURRENT_SOURCE_DIR}/find_package_test.sh
          ${CMAKE_SOURCE_DIR} $<TARGET_FILE_DIR:fastpathd> ${CMAKE_BINARY_DIR} ${CMAKE_COMMAND})
 set_tests_properties(package_find_package PROPERTIES TIMEOUT 900 COST 500 LABELS "slow;rocksdb")
+set(host_test ${holding_build} ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/host_test.py
+              $<TARGET_FILE_DIR:fastpathd> ${CMAKE_BINARY_DIR} ${CMAKE_COMMAND})
+add_test(NAME package_host COMMAND ${host_test} Installed Fetched)
+add_test(NAME package_toolchains COMMAND ${host_test} Conda NewerAsio)
+set_tests_properties(package_host package_toolchains PROPERTIES TIMEOUT 3600 COST 500 LABELS "slow;rocksdb")
 add_test(NAME package_configure
          COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/configure_test.sh
          ${CMAKE_SOURCE_DIR} $<TARGET_FILE_DIR:fastpathd> ${CMAKE_COMMAND})
@@ -38,8 +43,10 @@ add_test(NAME package_workflows COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/linters_test
 add_test(NAME package_compose COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/linters_test.sh ${CMAKE_SOURCE_DIR} docker-compose)
 set_tests_properties(package_workflows package_compose PROPERTIES TIMEOUT 120 SKIP_RETURN_CODE 77)
 
-fastpath_needs(package_find_package ${FASTPATH_WITH_PAIR} TARGETS fastpath_repository PACKAGES git)
-fastpath_needs(package_pages TARGETS fastpathd fastpath fastpath-pair fastpath_repository)
+fastpath_needs(package_find_package ${FASTPATH_WITH_PAIR} TARGETS fastpath_libraries PACKAGES git)
+fastpath_needs(package_host package_toolchains TARGETS fastpath_libraries)
+fastpath_needs(package_toolchains PACKAGES toolchain)
+fastpath_needs(package_pages TARGETS fastpathd fastpath fastpath-pair fastpath_libraries)
 fastpath_needs(package_manuals package_mentions package_archive PROGRAMS fastpath-pair)
 fastpath_needs(package_mentions PROGRAMS fastpath-bench)
 fastpath_needs(package_archive PACKAGES patchelf glibc-2.34)

@@ -53,7 +53,7 @@ rm /usr/sbin/policy-rc.d
 
 step 'the library'
 apt install g++ cmake make
-apt install /test/libfastpath-client-dev_*.deb
+apt install /test/libfastpath*.deb
 mkdir /test/build
 quietly cmake -S /test -B /test/build
 quietly cmake --build /test/build

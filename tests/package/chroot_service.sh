@@ -91,7 +91,7 @@ serving || fail 'it does not serve after it was installed again'
 item_is_there
 
 step 'purged: nothing stays'
-quietly dpkg --purge fastpath-server fastpath libfastpath-client-dev
+quietly dpkg --purge fastpath-server fastpath libfastpath-client-dev "$(dpkg-deb -f /test/libfastpath[0-9]*.deb Package)"
 ! node_runs || fail 'the node still runs'
 ! getent passwd fastpath || fail 'the user stayed'
 ! getent group fastpath || fail 'the group stayed'

@@ -9,7 +9,7 @@ share_objects "$work"
 
 step 'install'
 "$cmake" --install "$build" --prefix "$work/prefix" --component dev >/dev/null
-if find "$work/prefix" -type f -print0 | xargs -0 grep -lF -e "$root" -- | grep -v '\.a$'; then
+if find "$work/prefix" -type f -print0 | xargs -0 grep -lF -e "$root" -- | grep -v '/libfastpath[^/]*$'; then
   fail 'installed files name the folder of the sources'
 fi
 if find "$work/prefix" -name '*.h' | grep -E '/(node|raft|storage|internal)/'; then
@@ -18,7 +18,7 @@ fi
 
 while read -r header; do
   [[ -f $work/prefix/include/fastpath/$header ]] || fail "$header is included, but not installed"
-done < <(grep -rhoP '^#include "\K(client|partition)/[^"]+' "$work/prefix/include")
+done < <(grep -rhoP '^#include "(\.\./)*\K(client|partition)/[^"]+' "$work/prefix/include")
 
 step 'the installed archives hold no daemon and no command line'
 find "$work/prefix" -name '*.a' -exec nm -C {} + >"$work/installed.symbols" 2>/dev/null
@@ -49,6 +49,7 @@ diff <(first_program client/hybrid/REPOSITORY.md) <(sed 1d "$work/outside/propos
 # shellcheck disable=SC2016 # with_servers.py sets the variable.
 expect_said 'published: Mend it.' env FASTPATH_BIN="$bin" python3 -B "$root/tests/client/hybrid/repository/with_servers.py" \
   sh -c '"$0" "$FASTPATH_PAIR_CONFIG"' "$work/outside/build/proposals"
+expect_refused 'cannot read the mapping file' "$work/outside/build/proposals_shared" "$work/missing"
 
 step 'its version is checked'
 ask_for() { # The project above has asked for 0.1.

@@ -56,7 +56,7 @@ class Pages(unittest.TestCase):
                    ["README", "MAPPINGS", "WRITE_BEHIND", "OPERATING", "DESIGN", "MOVING"])
 
     def test_client_library(self):
-        self.check("dev", "libfastpath-client-dev", "client/README.md", ["README", "API", "STREAMS", "REPOSITORY"])
+        self.check("dev", "libfastpath-client-dev", "client/README.md", ["README", "API", "STREAMS", "LINKING", "REPOSITORY"])
 
 
 def links_to_pages(text):

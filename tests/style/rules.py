@@ -15,7 +15,7 @@ PURE_HEADERS = ("partition/api.pb.h", "partition/command.pb.h")
 
 # Normal builds leave these out, because their libraries may be missing. The CMakeLists.txt of such a
 # folder must at least name each source.
-BUILT_ON_DEMAND = ("bench/peers/", "bench/floor/", "tests/package/outside/")
+BUILT_ON_DEMAND = ("bench/peers/", "bench/floor/", "tests/package/host/", "tests/package/outside/")
 
 # These scripts are older than the check by mypy and do not pass it. Never add one.
 UNTYPED = {"bench/flame.py", "bench/gateway_requests.py", "bench/size_table.py", "bench/space_runs.py",
@@ -93,13 +93,13 @@ ROOMS = {
     "client/hybrid/example": dict(rooms=("client/hybrid/repository", "client/hybrid", "client/hybrid/workers", "client",
                                          "client/primitives", "pure"),
                                   libraries=("absl", "httplib", "openssl", "cli11", "posix")),
-    "client/hybrid/workers": dict(rooms=(), libraries=("absl", "posix")),
+    "client/hybrid/workers": dict(rooms=("client/internal/io",), libraries=("absl", "posix")),
     # These three are the libraries fastpath_pair, fastpath_repository and fastpath_hybrid.
     "client/hybrid/daemon": dict(rooms=("client/hybrid", "client/process", "client/usage", *_BELOW_HYBRID),
                                  libraries=("absl", "protobuf", "libpq", "cli11", "spdlog", "posix", "asio", "beast")),
     "client/hybrid/repository": dict(rooms=("client/hybrid", *_BELOW_HYBRID),
-                                     libraries=("absl", "protobuf", "libpq", "spdlog", "posix")),
-    "client/hybrid": dict(rooms=_BELOW_HYBRID, libraries=("absl", "protobuf", "libpq", "toml", "spdlog", "posix",
+                                     libraries=("absl", "protobuf", "libpq", "posix")),
+    "client/hybrid": dict(rooms=_BELOW_HYBRID, libraries=("absl", "protobuf", "libpq", "toml", "posix",
                                                           "asio", "beast", "prometheus")),
     "client": dict(rooms=("client/internal", "client/internal/io", "client/internal/io/tls", "pure"),
                    libraries=("absl", "protobuf", "posix")),
@@ -165,6 +165,8 @@ GENERATED = {"partition/command.pb.h": ("partition/api.pb.h",),
              "client/backup/manifest.pb.h": ("partition/api.pb.h",),
              "client/backup/archive/archive.pb.h": ("partition/api.pb.h",),
              "node/peers/peer.pb.h": ("partition/api.pb.h", "partition/command.pb.h"),
+             "fastpath/client.h": ("client/client.h", "client/pages.h", "client/task.h"),
+             "fastpath/repository.h": ("client/pages.h", "client/hybrid/repository/repository.h"),
              "walkthrough_example.h": ("client/client.h",),
              "subscription_example.h": ("client/streams/subscription.h",),
              "single_table_example.h": ("client/pages.h",)}

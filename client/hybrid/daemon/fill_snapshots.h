@@ -20,7 +20,7 @@
 
 #include "client/hybrid/daemon/asked_keys.h"
 #include "client/hybrid/daemon/backfill.h"
-#include "client/hybrid/postgres/give_way.h"
+#include "client/hybrid/projector/give_way.h"
 #include "client/hybrid/projector/snapshot.h"
 #include "client/hybrid/projector/sweep.h"
 

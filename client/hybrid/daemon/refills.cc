@@ -5,10 +5,10 @@
 #include <chrono>
 #include <utility>
 
-#include "client/hybrid/postgres/give_way.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/projector/copy_rows.h"
 #include "client/hybrid/projector/fetch_rows.h"
+#include "client/hybrid/projector/give_way.h"
 #include "client/hybrid/projector/snapshot.h"
 #include "client/hybrid/rows/key.h"
 

@@ -13,9 +13,9 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "client/hybrid/postgres/publication.h"
 #include "client/hybrid/projector/notices.h"
 #include "client/hybrid/projector/proof.h"
+#include "client/hybrid/setup/publication.h"
 
 namespace fastpath::hybrid {
 

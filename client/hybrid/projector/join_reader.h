@@ -32,9 +32,9 @@
 
 #include "absl/status/status.h"
 #include "client/hybrid/join/seeks.h"
-#include "client/hybrid/postgres/give_way.h"
 #include "client/hybrid/postgres/postgres.h"
 #include "client/hybrid/projector/counters.h"
+#include "client/hybrid/projector/give_way.h"
 #include "client/hybrid/projector/look_aheads.h"
 #include "client/hybrid/projector/prepared_queries.h"
 #include "client/hybrid/projector/projector.h"

@@ -10,9 +10,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "client/hybrid/mapping/limits.h"
-#include "client/hybrid/postgres/publication.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/projector/proof.h"
+#include "client/hybrid/setup/publication.h"
 #include "client/hybrid/setup/table_pattern.h"
 
 namespace fastpath::hybrid {

@@ -4,7 +4,7 @@
 // The rows have positions of generation 0, so every row that the pair brings later is newer. The
 // server's clock orders loads among themselves, so a table can be loaded again.
 //
-// It gives way to sessions that wait for it (postgres/give_way.h), and then goes on after the last
+// It gives way to sessions that wait for it (projector/give_way.h), and then goes on after the last
 // key, in a new snapshot. It begins again if the table has no key, or other columns or files.
 //
 // Threads: one.

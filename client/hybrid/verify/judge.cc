@@ -8,8 +8,8 @@
 
 #include "absl/container/flat_hash_set.h"
 #include "absl/strings/str_cat.h"
-#include "client/hybrid/postgres/give_way.h"
 #include "client/hybrid/postgres/times.h"
+#include "client/hybrid/projector/give_way.h"
 #include "client/hybrid/projector/notes.h"
 #include "client/hybrid/projector/snapshot.h"
 #include "client/hybrid/wait/request.h"

@@ -4,7 +4,7 @@
 //
 // Memory is bounded: a hundred rows and items at a time, and a thousand keys to be judged.
 //
-// It gives way to sessions that wait for it (postgres/give_way.h). After that, and after a change
+// It gives way to sessions that wait for it (projector/give_way.h). After that, and after a change
 // of the tables (view.h), it binds the mapping again and goes on where it was.
 //
 // Threads: one. Ownership: client and records outlive it.
@@ -22,8 +22,8 @@
 #include "absl/status/status.h"
 #include "client/client.h"
 #include "client/hybrid/mapping/pair_config.h"
-#include "client/hybrid/postgres/give_way.h"
 #include "client/hybrid/postgres/postgres.h"
+#include "client/hybrid/projector/give_way.h"
 #include "client/hybrid/state/records.h"
 #include "client/hybrid/verify/judge.h"
 #include "client/hybrid/verify/pages.h"

@@ -2,23 +2,10 @@
 // everything here except the clock belongs to that thread.
 #pragma once
 
+#include <asio.hpp>
 #include <map>
 #include <memory>
 #include <random>
-
-#ifndef ASIO_STANDALONE
-#define ASIO_STANDALONE 1
-#endif
-// asio 1.22 otherwise pairs aligned_alloc with operator delete where no standard
-// header came before it. node/io sets the same.
-#ifndef ASIO_DISABLE_STD_ALIGNED_ALLOC
-#define ASIO_DISABLE_STD_ALIGNED_ALLOC 1
-#endif
-// node/io sets this, too: the gateway's thread uses both.
-#ifndef ASIO_NO_DEPRECATED
-#define ASIO_NO_DEPRECATED 1
-#endif
-#include <asio.hpp>
 
 #include "client/internal/ports.h"
 

@@ -17,6 +17,8 @@ if(WITH_REPOSITORY)
   find_package(fastpath 0.1 REQUIRED COMPONENTS repository)
   add_executable(proposals proposals.cc)
   target_link_libraries(proposals PRIVATE fastpath::repository)
+  add_executable(proposals_shared $<TARGET_OBJECTS:proposals>)
+  target_link_libraries(proposals_shared PRIVATE fastpath::repository_shared)
   # This links only if no function of the installed archives needs the daemon's library.
   add_executable(whole $<TARGET_OBJECTS:proposals>)
   set_target_properties(whole PROPERTIES LINKER_LANGUAGE CXX)

@@ -1,7 +1,7 @@
 // The first program of client/hybrid/REPOSITORY.md.
-#include <iostream>
+#include <fastpath/repository.h>
 
-#include "client/hybrid/repository/repository.h"
+#include <iostream>
 
 using namespace fastpath::hybrid;
 using fastpath::client::Key, fastpath::client::MakeItem;

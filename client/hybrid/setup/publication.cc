@@ -1,4 +1,4 @@
-#include "client/hybrid/postgres/publication.h"
+#include "client/hybrid/setup/publication.h"
 
 #include <spdlog/spdlog.h>
 
@@ -14,7 +14,7 @@ namespace {
 
 // Changing a publication takes a lock that stops no query and no write. Autovacuum gives it up
 // after a second, so the first wait is a little longer.
-constexpr int kFirstLockWaitMs = 1200;
+constexpr int kFirstAlterWaitMs = 1200;
 constexpr int kLaterLockWaitMs = 20;
 
 // Without ONLY the statement would also reach inheriting tables.
@@ -59,7 +59,7 @@ class Mender {
     if (!broken_.ok()) return Words(broken_);
     const absl::StatusOr<Rows> done = postgres_.Query(
         absl::StrCat("SET LOCAL lock_timeout = ",
-                     patient_ && !mended_.locked ? kFirstLockWaitMs : kLaterLockWaitMs, "; ", sql),
+                     patient_ && !mended_.locked ? kFirstAlterWaitMs : kLaterLockWaitMs, "; ", sql),
         absl::StrCat(verb, " the publication ", publication_.name));
     mended_.changed |= done.ok();
     if (done.ok()) return "";

@@ -1,4 +1,4 @@
-#include "client/hybrid/postgres/give_way.h"
+#include "client/hybrid/projector/give_way.h"
 
 #include <libpq-fe.h>
 #include <spdlog/spdlog.h>
