@@ -20,6 +20,7 @@
 #include <coroutine>
 #include <mutex>
 #include <optional>
+#include <type_traits>
 #include <utility>
 
 #include "absl/functional/any_invocable.h"
@@ -54,6 +55,20 @@ class [[nodiscard]] Operation {
     std::optional<Result<T>> result;
     std::move(begin_)([&result](Result<T>&& r) { result.emplace(std::move(r)); }, /*block=*/true);
     return *std::move(result);
+  }
+
+  // The same call with another result: `convert` takes a Result<T> and returns a Result<U>. It runs
+  // on the thread that gets the result.
+  template <class Convert>
+  auto Map(Convert convert) && {
+    using U = std::remove_reference_t<decltype(*convert(std::declval<Result<T>>()))>;
+    auto begin = [begin = std::move(begin_), convert = std::move(convert)](
+                     typename Operation<U>::Callback done, bool block) mutable {
+      auto converted = [convert = std::move(convert), done = std::move(done)](
+                           Result<T>&& result) mutable { done(convert(std::move(result))); };
+      std::move(begin)(std::move(converted), block);
+    };
+    return Operation<U>(internal::Own(), std::move(begin));
   }
 
   class Awaiter {

@@ -12,13 +12,18 @@ namespace fastpath::client {
 // PEM files, which are read again when they change (cluster/SECURITY.md). An empty field is taken
 // from the environment variable beside it. With `ca_file` every connection uses TLS.
 struct TlsFiles {
-  std::string ca_file;    // FASTPATH_TLS_CA: the authorities that sign the nodes' certificates.
-  std::string cert_file;  // FASTPATH_TLS_CERT: for nodes that require a client certificate.
-  std::string key_file;   // FASTPATH_TLS_KEY: that certificate's private key.
-  std::string crl_file;   // FASTPATH_TLS_CRL: lists of revoked certificates.
+  std::string ca_file = {};    // FASTPATH_TLS_CA: the authorities of the nodes' certificates.
+  std::string cert_file = {};  // FASTPATH_TLS_CERT: for nodes that require a client certificate.
+  std::string key_file = {};   // FASTPATH_TLS_KEY: that certificate's private key.
+  std::string crl_file = {};   // FASTPATH_TLS_CRL: lists of revoked certificates.
 };
 
+// Every field has an initializer, so that compilers do not warn of those that a program leaves out.
 struct Options {
+  // The defaults, with `endpoints` from $FASTPATH_ENDPOINTS and `zone` from $FASTPATH_ZONE if these
+  // are set. Every client reads the variables that the fields below name.
+  static Options FromEnvironment();
+
   // "host:port" of some nodes of the cluster; the client finds the others through them. One string
   // may list several: "10.0.0.1:7400, 10.0.0.2:7400".
   std::vector<std::string> endpoints = {"127.0.0.1:7400"};
@@ -39,16 +44,16 @@ struct Options {
 
   // The zone that the program runs in, as in the nodes' `node.zone`. Eventual reads then go to a
   // replica in this zone, if one answers.
-  std::string zone;
+  std::string zone = {};
 
-  TlsFiles tls;
+  TlsFiles tls = {};
 
   // The access key: the line that `fastpath key` prints, a file with it, or a function that returns
   // it without blocking. The first that is set counts; then $FASTPATH_KEY and $FASTPATH_KEY_FILE.
   // The client's thread asks the file or function again every second.
-  std::string access_key;
-  std::string key_file;
-  std::function<std::string()> key_source;
+  std::string access_key = {};
+  std::string key_file = {};
+  std::function<std::string()> key_source = {};
 
   // If only one read is in flight, its thread polls for the answer this long before it sleeps.
   // That saves a wake-up. While answers take longer, it hardly ever polls. 0: it never does.
