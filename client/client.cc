@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/internal/addresses.h"
 #include "client/internal/answers.h"
 #include "client/internal/batch.h"
 #include "client/internal/floor.h"
@@ -22,9 +23,7 @@
 #include "partition/model/codec.h"
 #include "partition/model/key.h"
 #include "partition/model/project.h"
-#include "partition/model/text_list.h"
 #include "partition/model/ttl_setting.h"
-#include "partition/protocol/host_port.h"
 #include "partition/protocol/map.h"
 
 namespace fastpath::client {
@@ -46,19 +45,7 @@ void CheckMayBlock() {
 
 namespace {
 
-absl::Status ValidateEndpoint(const std::string& endpoint) {
-  if (HasHostAndPort(endpoint) && endpoint.find_first_of(" \t\r\n/") == std::string::npos) {
-    return absl::OkStatus();
-  }
-  return absl::InvalidArgumentError(
-      absl::StrCat("endpoint \"", endpoint, "\" is not \"host:port\""));
-}
-
 absl::Status Validate(const Options& options) {
-  if (options.endpoints.empty()) return absl::InvalidArgumentError("there is no endpoint");
-  for (const std::string& endpoint : options.endpoints) {
-    if (absl::Status status = ValidateEndpoint(endpoint); !status.ok()) return status;
-  }
   if (options.deadline <= Milliseconds(0) || options.deadline > kDeadlineLimit) {
     return absl::InvalidArgumentError("the deadline is 1 ms to 9 minutes");
   }
@@ -102,7 +89,7 @@ absl::Status FillGet(const Key& key, const GetOptions& options, api::GetRequest&
 }  // namespace
 
 absl::StatusOr<Client> Client::Connect(Options options) {
-  options.endpoints = model::SplitList(options.endpoints);
+  if (absl::Status status = internal::CompleteAddresses(options); !status.ok()) return status;
   if (absl::Status status = Validate(options); !status.ok()) return status;
   if (absl::Status status = internal::CompleteTlsFiles(options.tls); !status.ok()) return status;
   if (absl::Status status = internal::PrepareKey(options); !status.ok()) return status;
@@ -366,13 +353,14 @@ Operation<Page> Client::Scan(std::string table, ScanOptions options) {
 // --------------------------------------------------------------------- tables
 
 Operation<api::Table> Client::Impl::Change(std::shared_ptr<Impl> impl,
-                                           api::UpdateTableRequest change, Milliseconds deadline) {
+                                           api::UpdateTableRequest change, Milliseconds deadline,
+                                           const char* name) {
   return Make<api::Table>(
       std::move(impl),
       [change = std::move(change), deadline](Core& core, Core::Done done) mutable {
         internal::ChangeTable(core, std::move(change), ToTimeout(deadline), std::move(done));
       },
-      internal::TableOf);
+      internal::TableOf, name);
 }
 
 Operation<api::Table> Client::CreateTable(api::Table table, CallOptions options) {
@@ -695,19 +683,11 @@ Operation<ExportPage> Client::Export(std::string table, uint32_t group, std::str
                                internal::ExportPageOf);
 }
 
-// A call whose pause lasts until its deadline sends nothing. Sleeps of no time end in order.
 Operation<Nothing> Client::Sleep(Milliseconds time) {
   const auto pause = ToTimeout(std::clamp<Milliseconds>(time, Milliseconds(0), kDeadlineLimit));
   return Impl::Make<Nothing>(
-      impl_,
-      [pause](Core& core, Core::Done done) {
-        if (pause == 0) return done(internal::Refused(api::DEADLINE, ""));
-        core.Call({}, Target::Any(), pause, std::move(done), pause);
-      },
-      [](const Answer& answer) -> Result<Nothing> {
-        if (answer.reply.code() != api::DEADLINE) return internal::FailureOf(answer);
-        return Nothing{};
-      });
+      impl_, [pause](Core& core, Core::Done done) { core.Sleep(pause, std::move(done)); },
+      internal::NothingOf, Impl::kUnreported);
 }
 
 const api::GroupDescriptor* GroupOf(const api::Map& map, const Key& key) {

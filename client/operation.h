@@ -3,7 +3,8 @@
 //
 //   client.Get(key).Then([](Result<GetAnswer> r) {...});   // callback
 //   Result<GetAnswer> r = client.Get(key).Wait();          // blocking
-//   Result<GetAnswer> r = co_await client.Get(key);        // any coroutine type
+//   Result<GetAnswer> r = co_await client.Get(key);        // client/task.h; for asio see
+//   client/asio.h
 //
 // GCC 12 compiles no braced list of objects inside a co_await expression: build
 // items before it.
@@ -16,14 +17,18 @@
 // Ownership: an operation may outlive its client; if it begins after that, it is refused.
 #pragma once
 
+#include <chrono>
 #include <condition_variable>
 #include <coroutine>
 #include <mutex>
 #include <optional>
+#include <stop_token>
 #include <type_traits>
 #include <utility>
 
 #include "absl/functional/any_invocable.h"
+#include "client/call_report.h"
+#include "client/limit.h"
 #include "client/result.h"
 
 namespace fastpath::client {
@@ -55,6 +60,29 @@ class [[nodiscard]] Operation {
     std::optional<Result<T>> result;
     std::move(begin_)([&result](Result<T>&& r) { result.emplace(std::move(r)); }, /*block=*/true);
     return *std::move(result);
+  }
+
+  // The same call, which ends with CANCELLED once a stop is requested. A write is then refused if
+  // it was not sent, and otherwise unknown. This and the next two also hold for a call's inner
+  // steps.
+  Operation StopOn(std::stop_token stop) && {
+    return std::move(*this).Limited([stop = std::move(stop)] {
+      return internal::NewLimit(stop, std::chrono::steady_clock::time_point::max());
+    });
+  }
+  // The same call, which ends at this time unless its own deadline is earlier. If the time has
+  // passed, nothing is sent.
+  template <class Clock, class Duration>
+  Operation Until(std::chrono::time_point<Clock, Duration> deadline) && {
+    return std::move(*this).Limited([deadline] {
+      const internal::LongSeconds at = deadline.time_since_epoch();
+      return internal::NewTimeLimit(at - Clock::now().time_since_epoch());
+    });
+  }
+  // Likewise, with a time that counts from the call's beginning.
+  template <class Rep, class Period>
+  Operation Within(std::chrono::duration<Rep, Period> time) && {
+    return std::move(*this).Limited([time] { return internal::NewTimeLimit(time); });
   }
 
   // The same call with another result: `convert` takes a Result<T> and returns a Result<U>. It runs
@@ -95,6 +123,22 @@ class [[nodiscard]] Operation {
   Awaiter operator co_await() && { return Awaiter(internal::Own(), std::move(begin_)); }
 
  private:
+  template <class MakeLimit>
+  Operation Limited(MakeLimit make) && {
+    auto limited = [begin = std::move(begin_), make = std::move(make)](Callback done,
+                                                                       bool block) mutable {
+      const internal::LimitPtr limit = make();
+      auto leave = [limit, last = std::move(done)](Result<T>&& result) mutable {
+        const internal::LimitScope outside(limit->outer);
+        if (result.ok()) return last(std::move(result));
+        last(internal::FailureWithin(*limit, result.failure()));
+      };
+      const internal::LimitScope inside(limit);
+      std::move(begin)(std::move(leave), block);
+    };
+    return Operation(internal::Own(), std::move(limited));
+  }
+
   // A Start may run a program's code in its steps, so the client's thread runs it to its end.
   static Begin BeginOf(Start start) {
     return [start = std::move(start)](Callback done, bool block) mutable {

@@ -8,6 +8,7 @@ Options Options::FromEnvironment() {
   Options options;
   // Connect refuses an empty list, so a script's mistake does not select the default cluster.
   if (const char* endpoints = std::getenv("FASTPATH_ENDPOINTS")) options.endpoints = {endpoints};
+  if (const char* id = std::getenv("FASTPATH_CLUSTER_ID")) options.cluster_id = id;
   if (const char* zone = std::getenv("FASTPATH_ZONE")) options.zone = zone;
   return options;
 }

@@ -4,10 +4,13 @@
 #include <chrono>
 #include <cstddef>
 #include <functional>
+#include <map>
 #include <string>
 #include <vector>
 
 namespace fastpath::client {
+
+struct CallReport;  // In client/call_report.h.
 
 // PEM files, which are read again when they change (cluster/SECURITY.md). An empty field is taken
 // from the environment variable beside it. With `ca_file` every connection uses TLS.
@@ -20,8 +23,8 @@ struct TlsFiles {
 
 // Every field has an initializer, so that compilers do not warn of those that a program leaves out.
 struct Options {
-  // The defaults, with `endpoints` from $FASTPATH_ENDPOINTS and `zone` from $FASTPATH_ZONE if these
-  // are set. Every client reads the variables that the fields below name.
+  // The defaults, with $FASTPATH_ENDPOINTS, $FASTPATH_CLUSTER_ID and $FASTPATH_ZONE if these are
+  // set. Every client reads the variables that the fields below name.
   static Options FromEnvironment();
 
   // "host:port" of some nodes of the cluster; the client finds the others through them. One string
@@ -65,6 +68,17 @@ struct Options {
   // For programs that project rows: reads spend no budget of a table that the key may project into
   // or manage. The key's own budget still applies.
   bool upkeep = false;
+
+  // For tunnels and forwarded ports: the "host:port" to dial for a node's advertised address
+  // (client/CONNECTING.md). If it is empty: $FASTPATH_ADDRESSES, as "ADVERTISED=HOST:PORT,...".
+  std::map<std::string, std::string> addresses = {};
+  // The only cluster that the client may call, as `fastpath cluster status --json` prints it. If it
+  // is empty, the client stays with the cluster that it meets first.
+  std::string cluster_id = {};
+
+  // Runs once for each call, just before the program gets the result, and on the same thread. So
+  // several threads may run it at once. It must not block, and an exception ends the process.
+  std::function<void(const CallReport&)> on_call = {};
 };
 
 inline constexpr std::chrono::minutes kDeadlineLimit{9};

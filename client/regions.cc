@@ -2,12 +2,12 @@
 
 #include <atomic>
 #include <functional>
-#include <map>
 #include <mutex>
 #include <optional>
 #include <set>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/fork.h"
 #include "client/internal/answers.h"
@@ -45,12 +45,6 @@ class HealthBoard {
     settled_ = choice_->settled();
   }
 
-  // Whether a region answers with the first cluster id that it ever gave. Empty is no id.
-  bool IsFirstCluster(size_t region, const std::string& id) {
-    const std::lock_guard lock(mutex_);
-    return id.empty() || first_clusters_.try_emplace(region, id).first->second == id;
-  }
-
   size_t current() const { return current_; }
   bool settled() const { return settled_; }
 
@@ -65,36 +59,27 @@ class HealthBoard {
   mutable std::mutex mutex_;
   std::optional<internal::RegionChoice> choice_;
   std::vector<RegionHealth> rows_;
-  std::map<size_t, std::string> first_clusters_;
   std::atomic<size_t> current_ = 0;
   std::atomic<bool> settled_ = false;
 };
 
-std::string ProblemOfHealthCheck(HealthBoard& board, size_t region,
-                                 const internal::Answer& answer) {
-  if (answer.outcome != Outcome::kOk) {
-    return absl::StrCat(api::Code_Name(answer.reply.code()), ": ", answer.reply.message());
-  }
-  // A client stays with the cluster that it met first, so all its calls would fail.
-  const api::StatusResult& status = answer.reply.status();
-  if (!board.IsFirstCluster(region, status.cluster_id())) {
+std::string ProblemOfHealthCheck(const internal::Answer& answer) {
+  if (answer.outcome == Outcome::kOk) return answer.reply.status().region_problem();
+  if (absl::StrContains(answer.reply.message(), internal::kForeignNode)) {
     return "another cluster answers for this region; restart this program to use it";
   }
-  return status.region_problem();
+  return absl::StrCat(api::Code_Name(answer.reply.code()), ": ", answer.reply.message());
 }
 
 using RegionTask = std::function<void(internal::Core&, internal::Core::Done)>;
 
 // Runs `task` after a pause, unless the core stops first.
 void AfterPause(internal::Core& core, RegionTask task, internal::Core::Done done) {
-  // A call whose pause lasts until its deadline sends nothing.
-  core.Call(
-      {}, internal::Target::Any(), kHealthCheckPause_us,
-      [&core, task = std::move(task), done = std::move(done)](internal::Answer answer) mutable {
-        if (answer.reply.code() != api::DEADLINE) return done(std::move(answer));
-        task(core, std::move(done));
-      },
-      kHealthCheckPause_us);
+  core.Sleep(kHealthCheckPause_us, [&core, task = std::move(task),
+                                    done = std::move(done)](internal::Answer answer) mutable {
+    if (answer.outcome != Outcome::kOk) return done(std::move(answer));
+    task(core, std::move(done));
+  });
 }
 
 // Without a map, a client knows only its endpoints, and their loss would look like the region's.
@@ -115,10 +100,7 @@ void CheckHealthForever(internal::Core& core, HealthBoard& board, size_t region,
   request.mutable_status()->set_region_only(true);
   core.Call(std::move(request), internal::Target::Any(), kHealthCheckPatience_us,
             [&core, &board, region](const internal::Answer& answer) {
-              // Until its nodes are known, the region would go down with its endpoints.
-              if (answer.outcome == Outcome::kOk && !core.routing().known()) return;
-              board.Note(region, ProblemOfHealthCheck(board, region, answer),
-                         core.ports().clock->Monotonic());
+              board.Note(region, ProblemOfHealthCheck(answer), core.ports().clock->Monotonic());
             });
   const auto again = [&board, region](internal::Core& same, internal::Core::Done rest) {
     CheckHealthForever(same, board, region, std::move(rest));
@@ -127,7 +109,9 @@ void CheckHealthForever(internal::Core& core, HealthBoard& board, size_t region,
 }
 
 void RunInBackground(const Client& client, RegionTask task) {
-  Client::Impl::Make<Nothing>(Client::Impl::Of(client), std::move(task), internal::NothingOf)
+  const internal::LimitScope unlimited(nullptr);
+  Client::Impl::Make<Nothing>(Client::Impl::Of(client), std::move(task), internal::NothingOf,
+                              Client::Impl::kUnreported)
       .Then([](const Result<Nothing>&) {});
 }
 
@@ -142,6 +126,8 @@ void StartHealthChecks(const Client& checker, HealthBoard& board, size_t region)
 Options OptionsOfChecker(const Options& options) {
   Options checker;
   checker.endpoints = options.endpoints;
+  checker.addresses = options.addresses;
+  checker.cluster_id = options.cluster_id;
   checker.tls = options.tls;
   checker.access_key = options.access_key;
   checker.key_file = options.key_file;

@@ -1,6 +1,6 @@
 // A small coroutine type for programs that have none of their own. It runs at once until its
-// first co_await; its result can be awaited or waited for. Any other coroutine type can await
-// operations, too.
+// first co_await; its result can be awaited or waited for. T may be void. Other coroutine types
+// can await operations too; asio's needs client/asio.h.
 //
 //   Task<int> Total(Client& client) {
 //     auto a = co_await client.Get(Key("stock", "a"));
@@ -19,6 +19,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <type_traits>
 #include <utility>
 
 #include "client/fork.h"
@@ -28,23 +29,24 @@ namespace fastpath::client {
 
 template <class T>
 class [[nodiscard]] Task {
+  using Stored = std::conditional_t<std::is_void_v<T>, bool, T>;
+
   // Shared by the coroutine and the Task: either may end first.
   struct State {
     std::mutex mutex;
     std::condition_variable arrived;
-    std::optional<T> value;
+    std::optional<Stored> value;
     std::coroutine_handle<> waiting;
     internal::ProcessMark process;  // A child of fork() has no thread that could end the coroutine.
   };
 
- public:
-  struct promise_type {
+  struct Promise {
     std::shared_ptr<State> state = std::make_shared<State>();
     Task get_return_object() { return Task(state); }
     std::suspend_never initial_suspend() noexcept { return {}; }
     std::suspend_never final_suspend() noexcept { return {}; }
     void unhandled_exception() { std::terminate(); }
-    void return_value(T value) {
+    void End(Stored value) {
       std::coroutine_handle<> waiting;
       {
         std::lock_guard lock(state->mutex);
@@ -56,12 +58,22 @@ class [[nodiscard]] Task {
     }
   };
 
+  struct ValuePromise : Promise {
+    void return_value(Stored value) { this->End(std::move(value)); }
+  };
+  struct VoidPromise : Promise {
+    void return_void() { this->End(true); }
+  };
+
+ public:
+  using promise_type = std::conditional_t<std::is_void_v<T>, VoidPromise, ValuePromise>;
+
   T Wait() && {
     internal::CheckMayBlock();
     std::unique_lock lock(state_->mutex);
     if (!state_->value) state_->process.AbortIfInherited();
     state_->arrived.wait(lock, [&] { return state_->value.has_value(); });
-    return *std::move(state_->value);
+    if constexpr (!std::is_void_v<T>) return *std::move(state_->value);
   }
 
   bool await_ready() { return false; }
@@ -74,7 +86,7 @@ class [[nodiscard]] Task {
   }
   T await_resume() {
     std::lock_guard lock(state_->mutex);
-    return *std::move(state_->value);
+    if constexpr (!std::is_void_v<T>) return *std::move(state_->value);
   }
 
  private:

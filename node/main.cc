@@ -351,6 +351,7 @@ class Process {
 
   void StartArchivers() {
     client::Options access{.endpoints = {node_->client_address()}, .tls = tls_.DiallingFiles()};
+    access.cluster_id = Hex(node_->identity().cluster_id);
     access.key_source = [this] {
       const auto keys = ClusterKeys();
       const auto key = keys != nullptr ? keys->NodeKey() : std::nullopt;
@@ -377,6 +378,7 @@ class Process {
   void ServeGateway() {
     if (gateway_ == nullptr) return;
     gateway::GatewayOptions options{.endpoints = {node_->client_address()}, .keys = std::nullopt};
+    options.cluster_id = Hex(node_->identity().cluster_id);
     options.tls = tls_.DiallingFiles();
     options.async_indexes = config_.gateway.async_indexes;
     options.storage_encrypted = config_.node.storage_encrypted;

@@ -303,6 +303,10 @@ const char* Server::Undeliverable(const Session& session, size_t bytes) const {
 void Server::Send(Session& session, uint64_t id, Op op, bool may_have_written, api::Reply& reply) {
   reply.set_id(id);
   reply.set_avoid(router_->avoided());
+  if (op == Op::kMap && keys_->ready() && !session.pass->IsStranger()) {
+    reply.mutable_origin()->set_cluster_id(env_.identity->cluster_id);
+    reply.mutable_origin()->set_node(env_.identity->node);
+  }
   const size_t size = reply.ByteSizeLong();
   const char* why = Undeliverable(session, size);
   if (why == nullptr) return Transmit(session, op, reply, size);

@@ -38,6 +38,9 @@ int RunCommandLine(int argc, char** argv, const char* version) {
       ->delimiter(',')
       ->allow_extra_args(false)
       ->capture_default_str();
+  app.add_option("--addresses", context.addresses,
+                 "For tunnels: ADVERTISED=HOST:PORT,...; without it $FASTPATH_ADDRESSES")
+      ->allow_extra_args(false);
   app.add_option("--tls-ca", context.tls.ca_file, "Use TLS, and trust this authority's file")
       ->envname("FASTPATH_TLS_CA");
   app.add_option("--tls-cert", context.tls.cert_file, "A client certificate, if nodes require one")

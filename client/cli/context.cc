@@ -7,6 +7,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
+#include <map>
 #include <vector>
 
 #include "absl/strings/ascii.h"
@@ -14,6 +15,7 @@
 #include "client/cli/endpoints.h"
 #include "client/formats/encoding.h"
 #include "partition/model/printable.h"
+#include "partition/protocol/host_port.h"
 
 namespace fastpath::client::cli {
 namespace {
@@ -31,12 +33,20 @@ std::string Coloured(int fd, const char* code, std::string_view text) {
   return absl::StrCat("\033[", code, "m", std::string(text), "\033[0m");
 }
 
+std::map<std::string, std::string> AddressesOrExit(const std::vector<std::string>& lists) {
+  auto pairs = ParseAddressPairs(lists);
+  if (pairs.ok()) return *std::move(pairs);
+  PrintError(absl::StrCat("--addresses: ", pairs.status().message()));
+  std::exit(kUsage);
+}
+
 }  // namespace
 
 Client& Context::client() {
   if (!client_) {
-    Options options;
+    Options options = Options::FromEnvironment();
     options.endpoints = endpoints;
+    options.addresses = AddressesOrExit(addresses);
     options.tls = tls;
     options.deadline = timeout();
     options.key_file = key_file;

@@ -28,6 +28,7 @@ enum Exit : int {
 
 struct Context {
   std::vector<std::string> endpoints = {"127.0.0.1:7400"};
+  std::vector<std::string> addresses;
   TlsFiles tls;
   double timeout_s = 10;
   bool json = false;

@@ -304,7 +304,7 @@ void Core::FreshReadTimedOut(Op& op, Micros now) {
   if (table.empty()) table = op.traits.table;
   std::string why =
       absl::StrCat("the read has had no answer within ", (now - op.started) / 1000, " ms");
-  if (!op.last_error.empty()) absl::StrAppend(&why, "; last: ", op.last_error);
+  if (const std::string last = LastErrorOf(op); !last.empty()) why += "; last: " + last;
   const api::Reply failure = requests::NotFreshReply(table, api::NotFresh::NO_ANSWER, why);
   LeaveSilent(op, now);
   Finish(op.id, RefusalWith(failure));

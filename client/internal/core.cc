@@ -1,6 +1,7 @@
 #include "client/internal/core.h"
 
 #include <algorithm>
+#include <functional>
 
 #include "absl/strings/str_cat.h"
 #include "client/internal/micros.h"
@@ -30,6 +31,14 @@ bool NamesTablesInUtf8(const api::Request& request, const requests::RequestTrait
          named(request.transact_get().items());
 }
 
+constexpr char kStoppedByProgram[] = "the program has stopped the call";
+
+std::string_view FirstTableOf(const api::Request& request, const requests::RequestTraits& traits) {
+  if (!request.transact_write().items().empty()) return request.transact_write().items(0).table();
+  if (!request.transact_get().items().empty()) return request.transact_get().items(0).table();
+  return traits.table;
+}
+
 }  // namespace
 
 Answer Refused(api::Code code, std::string_view message) {
@@ -45,12 +54,15 @@ Core::Core(Options options, Ports ports)
       session_(*ports.random),
       links_(ports, {.opened = [this](Link& link) { OnOpened(link); },
                      .frame = [this](Link& link, std::string_view frame) { OnFrame(link, frame); },
-                     .closed = [this](Link& link) { OnClosed(link); }}),
+                     .closed = [this](Link& link) { OnClosed(link); },
+                     .greeted = std::bind_front(&Core::OnGreeting, this)}),
       wakeups_([this](const Wakeups::Entry& entry) {
         auto found = ops_.find(entry.id);
         return found != ops_.end() && found->second->wake_at == entry.at;
       }),
-      any_cursor_(ports.random->Next()) {}
+      any_cursor_(ports.random->Next()) {
+  routing_.Translate(&options_.addresses);
+}
 
 Core::~Core() {
   if (timer_ != 0) ports_.executor->Cancel(timer_);
@@ -84,6 +96,8 @@ void Core::Call(api::Request request, Target target, Micros timeout, Done done, 
   op.pause = pause;
   op.fresh = requests::FreshOf(op.request);
   op.began = began.value_or(barriers_sent_);
+  op.record = record_;
+  if (record_ && record_->table.empty()) record_->table = FirstTableOf(op.request, op.traits);
 
   const bool waits = !waiting_.empty() || !HasRoom(op);
   std::optional<Failure> refusal = WhyNot(op, waits);
@@ -93,6 +107,7 @@ void Core::Call(api::Request request, Target target, Micros timeout, Done done, 
     return;
   }
   ops_.emplace(op.id, std::move(owned));
+  if (record_) record_->unfinished.insert(op.id);
   if (!waits) {
     Admit(op, op.started);
     return;
@@ -105,12 +120,38 @@ void Core::Call(api::Request request, Target target, Micros timeout, Done done, 
   SetWake(op, op.deadline);
 }
 
+void Core::Cancel(CallRecord& record) {
+  record.stopped = true;
+  while (!record.unfinished.empty()) {
+    const OpId id = *record.unfinished.begin();
+    LeaveSilent(*Find(id), ports_.clock->Monotonic());
+    GiveUp(id, api::CANCELLED, kStoppedByProgram);
+  }
+}
+
+// A call whose pause lasts until its deadline sends nothing.
+void Core::Sleep(Micros pause, Done done) {
+  const bool cut_short = record_ && record_->deadline <= ports_.clock->Monotonic() + pause;
+  if (pause == 0) {
+    if (record_ && record_->stopped) return done(Refused(api::CANCELLED, kStoppedByProgram));
+    return done(cut_short ? Refused(api::DEADLINE, "the deadline has passed")
+                          : Answer{Outcome::kOk});
+  }
+  auto woken = [cut_short, done = std::move(done)](Answer&& answer) mutable {
+    const bool slept = answer.reply.code() == api::DEADLINE && !cut_short;
+    done(slept ? Answer{Outcome::kOk} : std::move(answer));
+  };
+  Call({}, Target::Any(), pause, std::move(woken), pause);
+}
+
 void Core::EndLater(Done done, Answer answer) {
   auto caller = caller_ == nullptr ? nullptr : std::make_unique<api::Caller>(*caller_);
   ports_.executor->Post([this, alive = std::weak_ptr<char>(alive_), done = std::move(done),
-                         answer = std::move(answer), caller = std::move(caller)]() mutable {
+                         answer = std::move(answer), caller = std::move(caller),
+                         record = record_]() mutable {
     if (alive.expired()) return;
     const Acting acting(*this, caller.get());
+    const Recording recording(*this, std::move(record));
     done(std::move(answer));
   });
 }
@@ -121,7 +162,8 @@ Micros Core::DeadlineAfter(Micros timeout) const {
 
 Micros Core::DeadlineAfter(Micros now, Micros timeout) const {
   if (timeout == 0) timeout = ToMicros(options_.deadline);
-  return now + std::min(timeout, ToMicros(kDeadlineLimit));
+  const Micros own = now + std::min(timeout, ToMicros(kDeadlineLimit));
+  return record_ ? std::min(own, record_->deadline) : own;
 }
 
 Micros Core::TimeoutUntil(Micros deadline) const {
@@ -141,6 +183,7 @@ std::optional<Failure> Core::WhyNot(const Op& op, bool waits) const {
     return Failure{Outcome::kRefused, code, std::move(message), std::nullopt};
   };
   if (stopped_) return refuse(api::SHUTTING_DOWN, "the client is closed");
+  if (op.record && op.record->stopped) return refuse(api::CANCELLED, kStoppedByProgram);
   if (in_node_ && !op.request.has_caller() && op.traits.access != requests::Access::kAnyCaller) {
     return refuse(api::ACCESS_DENIED,
                   "the node has lost this request's caller, so it has no rights");
@@ -214,7 +257,13 @@ void Core::Finish(OpId id, Answer&& answer) {
   } else if (waiting_.erase(id) != 0) {
     waiting_bytes_ -= op->bytes;
   }
+  if (CallRecord* record = op->record.get()) {
+    record->unfinished.erase(id);
+    record->tries += op->tries;
+    if (op->mutates() && answer.outcome != Outcome::kRefused) record->wrote = true;
+  }
   if (!stopped_) AdmitWaiting();
+  const Recording recording(*this, std::move(op->record));
   const Tracing tracing(*this, op->request.trace());
   const Acting acting(*this, op->request.has_caller() ? &op->request.caller() : nullptr);
   op->done(std::move(answer));
@@ -241,13 +290,13 @@ void Core::FinishLater(Op& op, Answer answer) {
 }
 
 void Core::GiveUp(OpId id, api::Code code, std::string_view why) {
-  const Op& op = *Find(id);
+  Op& op = *Find(id);
   std::string message(why);
-  const Op* map = op.state != Op::State::kMap ? nullptr
-                  : want_map_.contains(id)    ? Find(refresh_)
-                                              : Find(leaders_refresh_);
-  const std::string& last =
-      map != nullptr && !map->last_error.empty() ? map->last_error : op.last_error;
+  Op* map = op.state != Op::State::kMap ? nullptr
+            : want_map_.contains(id)    ? Find(refresh_)
+                                        : Find(leaders_refresh_);
+  std::string last = map != nullptr ? LastErrorOf(*map) : "";
+  if (last.empty()) last = LastErrorOf(op);
   if (!last.empty()) absl::StrAppend(&message, "; last: ", last);
   const bool sent = op.state == Op::State::kSent;
   const bool unknown = op.mutates() && (op.maybe_executed || sent);
@@ -376,8 +425,14 @@ void Core::TryTimedOut(Op& op, Micros now) {
     op.link = nullptr;
     return Try(op.id);
   }
-  ++op.timeouts;
   Link& link = *op.link;
+  // A greeting has a time of its own, after that for connecting.
+  if (const Micros progress = std::max(link.silent_since, link.part_at);
+      link.greeting && progress > op.sent_at) {
+    op.sent_at = progress;
+    return SetWake(op, progress + (op.try_timeout << std::min(op.timeouts, 4)));
+  }
+  ++op.timeouts;
   std::string why = absl::StrCat("no answer within ", (now - op.sent_at) / 1000, " ms");
   // A link on which nothing at all arrived is taken for dead; its closing
   // retries everything that it carried.

@@ -26,6 +26,7 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
+#include "client/internal/call_record.h"
 #include "client/internal/links.h"
 #include "client/internal/pause_watch.h"
 #include "client/internal/ports.h"
@@ -112,6 +113,26 @@ class Core {
     Core& core_;
     const api::Caller* const outer_;
   };
+
+  // The same for the record of a program's call. Null: none.
+  class Recording {
+   public:
+    Recording(Core& core, std::shared_ptr<CallRecord> record)
+        : core_(core), outer_(std::exchange(core.record_, std::move(record))) {}
+    ~Recording() { core_.record_ = std::move(outer_); }
+    Recording(const Recording&) = delete;
+    Recording& operator=(const Recording&) = delete;
+
+   private:
+    Core& core_;
+    std::shared_ptr<CallRecord> outer_;
+  };
+  // Ends the record's operations with CANCELLED, and refuses its later ones.
+  void Cancel(CallRecord& record);
+  // Ends well after the pause, unless the call or the core is stopped first. Without a pause,
+  // `done` runs inside this call, so such sleeps end in order.
+  void Sleep(Micros pause, Done done);
+
   // Requests that are sent from now on have the rights of these credentials.
   void SignInAs(auth::Credentials credentials) { links_.SignInAs(std::move(credentials)); }
   // For a core inside a node. UNAUTHENTICATED is retried, since nodes learn their key one by one.
@@ -136,7 +157,10 @@ class Core {
   void CatchUp() { routing_.CatchUp(); }
   // For a core that calls another region, whose cluster may be replaced while this node runs. The
   // caller must check which cluster has answered.
-  void FollowAnyCluster() { routing_.FollowAnyCluster(); }
+  void FollowAnyCluster() {
+    routing_.FollowAnyCluster();
+    links_.SkipGreetings();
+  }
   // For a core that reads large answers over a slow network. While an answer may be queued behind
   // bytes that still arrive, its request is not repeated, and its deadline moves.
   void WaitWhileBytesArrive() { patient_ = true; }
@@ -233,6 +257,20 @@ class Core {
   Op& AddOwn(OpId id, api::Request request, Target target, Micros timeout, Done done);
   void GoOnWithMap(const std::set<OpId>& waiting, const Answer& answer);
 
+  // reach.cc: where connections lead.
+  void OnGreeting(Link& link, const api::Reply& reply, bool asked_for_map);
+  std::vector<OpId> TakeMapRequests(Link& link);
+  bool AwaitsOtherEndpoints(Link& link);
+  void GreetUnlistedEndpoints();
+  bool IsEndpoint(const Link& link) const;
+  Link& LinkTo(uint32_t node, const std::string& address, Micros now);
+  std::vector<Link*> AllLinks(Micros now);  // To the map's nodes, and then to the other endpoints.
+  // True: another node than this one answers there, which becomes the operation's last error.
+  bool LeadsElsewhere(Link& link, uint32_t node, Op& op);
+  const Link* KeyIsRefused(Micros since);
+  void NoteUnreached(Op& op, const Link& link, std::string_view why);
+  std::string LastErrorOf(Op& op);
+
   // barriers.cc: fresh reads.
   // The first table that makes the read fresh, as far as the core knows. Empty: there is none.
   std::string_view FreshTableOf(const Op& op) const;
@@ -256,6 +294,7 @@ class Core {
   void OnClosed(Link& link);
   void OnReply(Op& op, bool current, Answer& answer, Micros now);
   void Learn(const Op& op, bool current, const api::Reply& reply, Micros now);
+  void LearnTime(uint64_t log_time, Micros now, bool timely);
   void OnError(Op& op, api::Reply reply);
   void Retry(Op& op, const ErrorClass& error, const api::Reply& reply);
   bool Redirected(Op& op, const api::Reply& reply);
@@ -271,6 +310,9 @@ class Core {
   Session session_;
   LogTime log_time_;
   Links links_;
+  // The endpoints at which nodes have answered, unless the map has the same address.
+  std::map<uint32_t, Link*> forwarded_;
+  Micros lone_node_met_at_ = 0;  // 0: never.
   Wakeups wakeups_;
   TimerId timer_ = 0;
   Micros timer_at_ = 0;
@@ -303,6 +345,7 @@ class Core {
   uint64_t any_cursor_;                  // Spreads requests that any node can answer.
   std::string_view trace_;               // See Tracing.
   const api::Caller* caller_ = nullptr;  // See Acting.
+  std::shared_ptr<CallRecord> record_;   // See Recording.
   std::string frame_;  // The last request that was sent. It is kept for its memory.
   PauseWatch pauses_;
   ReadChoice read_choice_;

@@ -50,30 +50,43 @@ bool NoteStoppedVoter(const api::GroupDescriptor* group, uint32_t node, uint32_t
 }  // namespace
 
 void Core::OnOpened(Link& link) {
+  const Micros now = ports_.clock->Monotonic();
   for (OpId id : std::exchange(link.waiting, {})) {
     Op* op = Find(id);
-    if (op != nullptr && op->state == Op::State::kDial && op->link == &link) {
-      Send(*op, link, ports_.clock->Monotonic());
-    }
+    if (op == nullptr || op->state != Op::State::kDial || op->link != &link) continue;
+    LeadsElsewhere(link, op->node, *op) ? Try(*op, now) : Send(*op, link, now);
   }
+  if (!forwarded_.contains(link.node)) return;
+  const auto awaits_other_way = [&link](const Op& op) {
+    return op.state == Op::State::kDial && op.node == link.node;
+  };
+  for (OpId id : OpsWhere(awaits_other_way)) Try(id);
 }
 
 void Core::OnClosed(Link& link) {
   link.waiting.clear();
   for (const auto& [node, address] : std::map(routing_.addresses())) {
-    if (address == link.address) routing_.ForgetNode(node);
+    if (address == link.address || node == link.node) routing_.ForgetNode(node);
   }
   std::vector<OpId> ids = OpsWhere([&](const Op& op) {
     return op.link == &link && (op.state == Op::State::kSent || op.state == Op::State::kDial);
   });
-  std::string why = absl::StrCat(link.address, ": ", link.error);
+  bool retries = false;
   for (OpId id : ids) {
     Op* op = Find(id);
     if (op == nullptr) continue;
     if (op->state == Op::State::kSent) op->maybe_executed = true;
-    RetryLater(*op, Cause::kRoute, why);
+    NoteUnreached(*op, link, link.error);
+    if (const Link* refused = link.failed_to_open ? KeyIsRefused(op->started) : nullptr) {
+      FinishLater(*op, api::UNAUTHENTICATED, refused->error);
+    } else if (link.refused_key && !in_node_ && op->target.kind != Target::Kind::kAny) {
+      WaitForMap(*op);  // That request asks the other nodes about the key.
+    } else {
+      RetryLater(*op, Cause::kRoute, op->last_error);
+      retries = true;
+    }
   }
-  if (!ids.empty()) RefreshMap();
+  if (retries) RefreshMap();
 }
 
 void Core::OnFrame(Link& link, std::string_view frame) {
@@ -108,13 +121,7 @@ void Core::OnReply(Op& op, bool current, Answer& answer, Micros now) {
       return;
     }
     links_.Retain([this](const std::string& address) {
-      for (const auto& [node, known] : routing_.addresses()) {
-        if (known == address) return true;
-      }
-      for (const std::string& endpoint : options_.endpoints) {
-        if (endpoint == address) return true;
-      }
-      return false;
+      return routing_.NodeAt(address) != 0 || std::ranges::count(options_.endpoints, address) != 0;
     });
   }
   Learn(op, current, reply, now);
@@ -132,14 +139,19 @@ void Core::OnReply(Op& op, bool current, Answer& answer, Micros now) {
   Finish(op.id, std::move(answer));
 }
 
-void Core::Learn(const Op& op, bool current, const api::Reply& reply, Micros now) {
-  // An answer that has waited through a pause would shorten the sessions of later writes.
-  if (now <= op.deadline) log_time_.Learn(reply.log_time(), now);
-  if (in_node_ && reply.log_time() != 0) {
-    const auto told = static_cast<Micros>(reply.log_time());
+// An answer that has waited through a pause is not `timely`: it would shorten later writes'
+// sessions.
+void Core::LearnTime(uint64_t log_time, Micros now, bool timely) {
+  if (timely) log_time_.Learn(log_time, now);
+  if (in_node_ && log_time != 0) {
+    const auto told = static_cast<Micros>(log_time);
     // The first answer may come from a group that is still catching up with the clocks.
     pauses_.SawLead((pauses_.knows_lead() ? told : std::max(told, ports_.clock->Wall())) - now);
   }
+}
+
+void Core::Learn(const Op& op, bool current, const api::Reply& reply, Micros now) {
+  LearnTime(reply.log_time(), now, /*timely=*/now <= op.deadline);
   if (op.routed && op.target.kind == Target::Kind::kKey &&
       !routing_.SawStamp(op.group, reply.stamp()) && op.hash) {
     // Our map has learned of a split while the request was under way.

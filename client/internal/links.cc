@@ -14,8 +14,11 @@ namespace {
 constexpr uint64_t kChallengeFrame = 1;
 constexpr uint64_t kProofFrame = 2;
 constexpr uint64_t kProbeFrame = 3;
+constexpr uint64_t kGreetingFrame = 4;
+constexpr uint64_t kMapGreetingFrame = 5;
 constexpr int kProbesPerConnection = 5;  // After so many without an answer, a new one is tried.
 
+constexpr Micros kBreakSoon_us = 1'000'000;
 constexpr Micros kSlowFor_us = 10'000'000;
 
 std::string OwnerOfCredentials(const auth::Credentials& credentials) {
@@ -58,7 +61,7 @@ void Links::Dialled(const std::string& address, uint64_t generation,
     Break(*link, std::string(channel.status().message()));
     return;
   }
-  link->state = Link::State::kOpen;
+  link->greeting = greets_;
   link->channel = *std::move(channel);
   link->heard_at = ports_.clock->Monotonic();
   link->silent_since = 0;
@@ -67,13 +70,9 @@ void Links::Dialled(const std::string& address, uint64_t generation,
   link->channel->Start({.on_frame =
                             [this, weak, generation](std::string_view frame) {
                               std::shared_ptr<Link> link = weak.lock();
-                              if (!link || link->generation != generation || !link->channel) return;
-                              link->heard_at = ports_.clock->Monotonic();
-                              link->part_at = link->silent_since = 0;
-                              link->probes = 0;
-                              if (!silent_.empty()) silent_.erase(link->address);
-                              if (link->signing_in && AnswerChallenge(*link, frame)) return;
-                              handlers_.frame(*link, frame);
+                              if (link && link->generation == generation && link->channel) {
+                                OnFrame(*link, frame);
+                              }
                             },
                         .on_close =
                             [this, weak, generation](absl::Status why) {
@@ -87,14 +86,88 @@ void Links::Dialled(const std::string& address, uint64_t generation,
                               std::shared_ptr<Link> link = weak.lock();
                               if (!link || link->generation != generation) return;
                               link->part_at = ports_.clock->Monotonic();
-                              link->probes = 0;
+                              if (!link->greeting) link->probes = 0;
                             }});
-  credentials_.id.empty() ? Opened(*link) : AskForChallenge(*link);
+  if (!credentials_.id.empty()) return AskForChallenge(*link);
+  greets_ ? Greet(*link, !accepted_any_) : Opened(*link);
+}
+
+void Links::OnFrame(Link& link, std::string_view frame) {
+  link.heard_at = ports_.clock->Monotonic();
+  link.part_at = 0;
+  if (!link.greeting) {
+    link.silent_since = 0;
+    link.probes = 0;
+    if (!silent_.empty()) silent_.erase(link.address);
+  }
+  if (link.signing_in && AnswerChallenge(link, frame)) return;
+  if (link.greeting && HearGreeting(link, frame)) return;
+  handlers_.frame(link, frame);
+}
+
+void Links::Greet(Link& link, bool for_map) {
+  link.silent_since = ports_.clock->Monotonic();
+  api::Request request;
+  request.set_id(for_map ? kMapGreetingFrame : kGreetingFrame);
+  request.mutable_map()->set_newer_than(for_map ? 0 : UINT64_MAX);
+  link.channel->Send(request.SerializeAsString());
+}
+
+bool Links::HearGreeting(Link& link, std::string_view frame) {
+  api::Reply reply;
+  if (!reply.ParseFromArray(frame.data(), static_cast<int>(frame.size()))) return false;
+  if (reply.id() != kGreetingFrame && reply.id() != kMapGreetingFrame) return false;
+  if (reply.avoid()) NoteSlow(link);
+  // Otherwise the greeting had an earlier key, and another one follows.
+  if (!link.signing_in) handlers_.greeted(link, reply, reply.id() == kMapGreetingFrame);
+  return true;
+}
+
+void Links::Accept(Link& link) {
+  accepted_any_ = true;
+  link.greeting = false;
+  link.silent_since = 0;
+  link.probes = 0;
+  silent_.erase(link.address);
+  Opened(link);
+}
+
+void Links::Reject(Link& link, std::string why, api::Code code) {
+  const bool refused_key = code == api::UNAUTHENTICATED;
+  if (code != api::OK && !refused_key) why = api::Code_Name(code) + ": " + why;
+  silent_.insert(link.address);
+  Close(link, std::move(why));
+  link.refused_key = refused_key;
+  link.rejected_at = link.heard_at;
+  handlers_.closed(link);
+}
+
+void Links::GreetAgain(Link& link, Micros pause) {
+  Later(link, pause, [this](Link& same) {
+    if (same.greeting && !same.signing_in) Greet(same, /*for_map=*/true);
+  });
+}
+
+void Links::BreakSoon(Link& link, std::string why) {
+  if (std::exchange(link.breaks_soon, true)) return;
+  Later(link, kBreakSoon_us, [this, why = std::move(why)](Link& same) { Break(same, why); });
+}
+
+void Links::Later(Link& link, Micros pause, std::function<void(Link&)> work) {
+  ports_.executor->At(ports_.clock->Monotonic() + pause,
+                      [weak = std::weak_ptr(links_.at(link.address)), generation = link.generation,
+                       work = std::move(work)] {
+                        const std::shared_ptr<Link> same = weak.lock();
+                        if (same && same->generation == generation) work(*same);
+                      });
 }
 
 // An open connection proves nothing: the kernel accepts it also for a paused process. So a silent
 // node is sent a request, unless an operation has just sent one.
 void Links::Opened(Link& link) {
+  link.state = Link::State::kOpen;
+  link.ever_opened = true;
+  link.failed_to_open = link.refused_key = false;
   handlers_.opened(link);
   if (link.state != Link::State::kOpen || link.silent_since != 0) return;
   if (silent_.contains(link.address) || link.probes > 0) SendProbe(link);
@@ -128,7 +201,10 @@ void Links::SignInAs(auth::Credentials credentials) {
   }
   credentials_ = std::move(credentials);
   for (const auto& [address, link] : links_) {
-    if (link->state == Link::State::kOpen) AskForChallenge(*link);
+    if (link->channel != nullptr && !link->signing_in) AskForChallenge(*link);
+    if (!link->refused_key) continue;
+    link->failed_to_open = link->refused_key = false;
+    link->retry_at = 0;
   }
 }
 
@@ -162,16 +238,21 @@ bool Links::AnswerChallenge(Link& link, std::string_view frame) {
     link.channel->Send(request.SerializeAsString());
   }
   link.signing_in = false;
-  link.state = Link::State::kOpen;
-  handlers_.opened(link);
+  link.greeting ? Greet(link, !accepted_any_) : Opened(link);
   return true;
 }
 
 void Links::Break(Link& link, std::string why) {
+  Close(link, std::move(why));
+  handlers_.closed(link);
+}
+
+void Links::Close(Link& link, std::string why) {
   assert(link.state != Link::State::kIdle);
   ++link.generation;
+  link.failed_to_open = link.channel == nullptr || link.greeting;
   link.state = Link::State::kIdle;
-  link.signing_in = false;
+  link.signing_in = link.greeting = link.refused_key = link.breaks_soon = false;
   link.part_at = 0;
   link.error = std::move(why);
   link.retry_at = ports_.clock->Monotonic() + RedialMicros(*ports_.random, link.failures++);
@@ -180,7 +261,6 @@ void Links::Break(Link& link, std::string why) {
     ports_.executor->Post([channel = std::move(link.channel)] {});
     link.channel = nullptr;
   }
-  handlers_.closed(link);
 }
 
 void Links::BreakSilent(Link& link, std::string why) {

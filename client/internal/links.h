@@ -1,5 +1,6 @@
 // One connection to each node. It is opened when first needed, and again, with backoff,
-// after it broke. Retain drops links to nodes that are neither on the map nor among the
+// after it broke. It carries operations only after its owner has accepted the node's answer to a
+// greeting. Retain drops links to nodes that are neither on the map nor among the
 // endpoints, which bounds their number. Not thread-safe; pure.
 #pragma once
 
@@ -13,6 +14,7 @@
 #include <vector>
 
 #include "client/internal/ports.h"
+#include "partition/api.pb.h"
 #include "partition/auth/credentials.h"
 
 namespace fastpath::client::internal {
@@ -25,7 +27,7 @@ struct Link {
 
   std::string address;
   State state = State::kIdle;
-  std::unique_ptr<Channel> channel;  // Not null if open, or while it signs in.
+  std::unique_ptr<Channel> channel;  // Not null if open, or while it signs in or greets.
   uint64_t generation = 0;           // Counts dials; callbacks of older ones are ignored.
   int failures = 0;                  // In a row, since the node last answered a request.
   Micros retry_at = 0;               // Idle: do not dial before.
@@ -38,6 +40,14 @@ struct Link {
   int probes = 0;                 // Since the last bytes arrived.
   Micros slow_until = 0;          // The node has asked to be avoided.
   bool signing_in = false;        // It waits for a challenge, and sends no operations.
+  bool greeting = false;          // The connection is not accepted yet, and sends no operations.
+  uint32_t node = 0;              // The node that answered the last greeting; 0: not known.
+  bool alone = false;             // A greeting has shown a cluster of one node.
+  bool ever_opened = false;
+  bool failed_to_open = false;  // The last connection ended before it was accepted.
+  bool refused_key = false;     // The reason for that was our access key.
+  Micros rejected_at = 0;
+  bool breaks_soon = false;
 };
 
 class Links {
@@ -47,15 +57,24 @@ class Links {
     std::function<void(Link&)> opened;
     std::function<void(Link&, std::string_view frame)> frame;
     std::function<void(Link&)> closed;  // Also when a dial failed; `error` says why.
+    // It must call Accept, Reject or GreetAgain.
+    std::function<void(Link&, const api::Reply&, bool asked_for_map)> greeted;
   };
   Links(Ports ports, Handlers handlers) : ports_(ports), handlers_(std::move(handlers)) {}
 
   // Creates the link if there is none. Valid until Retain drops it.
   Link& At(const std::string& address);
   void Dial(Link& link);  // Requires kIdle.
+  void SkipGreetings() { greets_ = false; }
+  bool greets() const { return greets_; }
+  void Accept(Link& link);  // Runs `opened`.
+  // Like BreakSilent. `code` is the node's refusal of the greeting, if there was one.
+  void Reject(Link& link, std::string why, api::Code code = api::OK);
+  void GreetAgain(Link& link, Micros pause);    // It asks for the whole map.
+  void BreakSoon(Link& link, std::string why);  // Within a second, unless it breaks before.
   // Closes an open or dialling link, and runs `closed`.
   void Break(Link& link, std::string why);
-  // Break, for a node that did not answer. It is avoided until a frame arrives from it.
+  // Break, for a node that did not answer. It is avoided until it answers again.
   void BreakSilent(Link& link, std::string why);
   // Whether a request with a choice should go to another node. If so, the link asks in the
   // background whether the node is back. Never runs a handler.
@@ -75,7 +94,14 @@ class Links {
  private:
   void Dialled(const std::string& address, uint64_t generation,
                absl::StatusOr<std::unique_ptr<Channel>> channel);
+  void OnFrame(Link& link, std::string_view frame);
+  void Greet(Link& link, bool for_map);
+  // False if the frame answers no greeting.
+  bool HearGreeting(Link& link, std::string_view frame);
+  // Runs `work` after the pause, if the link still has the same connection.
+  void Later(Link& link, Micros pause, std::function<void(Link&)> work);
   void Opened(Link& link);
+  void Close(Link& link, std::string why);
   void SendProbe(Link& link);
   void AskForChallenge(Link& link);
   // False if the frame is not the challenge.
@@ -84,6 +110,8 @@ class Links {
   Ports ports_;
   Handlers handlers_;
   auth::Credentials credentials_;  // Without an id: none.
+  bool greets_ = true;
+  bool accepted_any_ = false;  // Then the owner has a map, and a greeting needs none.
   uint64_t owner_changes_ = 0;
   Micros any_slow_until_ = 0;
   std::map<std::string, std::shared_ptr<Link>> links_;

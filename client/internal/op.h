@@ -26,6 +26,7 @@ struct Core::Op {
   requests::RequestTraits traits;  // It describes `request`, and points into it.
   Target target;
   Done done;
+  std::shared_ptr<CallRecord> record;  // May be null.
   size_t bytes = 0;
   Micros started = 0;
   Micros deadline = 0;
@@ -66,6 +67,7 @@ struct Core::Op {
   bool leader_first = false;  // An eventual read whose first try went to the leader by choice.
   api::Code at_deadline = api::DEADLINE;  // The code to report at the deadline.
   std::string last_error;
+  std::string unreached;  // The last node that could not be reached, with the reason and advice.
   std::unique_ptr<api::Reply> throttled;  // The last answer, if a budget refused that try.
 
   // For a fresh read:

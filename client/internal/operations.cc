@@ -5,7 +5,7 @@
 namespace fastpath::client::internal {
 
 Operation<Nothing> RefusedCall(Client& client, const absl::Status& why) {
-  return Client::Impl::Invalid<Nothing>(Client::Impl::Of(client), why);
+  return Client::Impl::Invalid<Nothing>(Client::Impl::Of(client), why, Client::Impl::kUnreported);
 }
 
 Result<bool> WhetherOurs(const Result<WriteAnswer>& deleted) {

@@ -41,14 +41,14 @@ std::string AddressOfMetaLeader(const api::Map& map) {
 constexpr Micros kLeaderFirstTry_us = 100'000;  // Then an eventual read also asks a follower.
 
 bool KeepsWaiting(const Link& link, Micros now) {
-  return link.state == Link::State::kOpen && link.silent_since != 0 &&
+  return link.channel != nullptr && link.silent_since != 0 &&
          now - link.silent_since >= kLeaderFirstTry_us;
 }
 
 }  // namespace
 
 void Core::Try(Op& op, Micros now) {
-  if (now >= op.deadline) {
+  if (now >= op.deadline || (op.record && op.record->stopped)) {
     SetWake(op, op.deadline);
     return;
   }
@@ -153,11 +153,12 @@ Link* Core::PickNode(uint32_t node, Op& op, Micros now) {
     op.last_error = absl::StrCat("there is no node ", node);
     return nullptr;
   }
-  Link& link = links_.At(*address);
+  Link& link = LinkTo(node, *address, now);
   if (link.Down(now)) {
-    op.last_error = absl::StrCat(link.address, ": ", link.error);
+    NoteUnreached(op, link, link.error);
     return nullptr;
   }
+  if (link.node != node && LeadsElsewhere(link, node, op)) return nullptr;
   op.node = node;
   return &link;
 }
@@ -212,7 +213,7 @@ Link* Core::PickByZone(const api::GroupDescriptor& group, uint64_t first, Op& op
   if (op.backoffs > kZoneBackoffsLimit) return nullptr;
   const auto silent = [&](const api::Member& voter) {
     const std::string* address = routing_.AddressOf(voter.node());
-    return address != nullptr && links_.Avoid(*address, now);
+    return address != nullptr && links_.Avoid(LinkTo(voter.node(), *address, now).address, now);
   };
   const bool first_try = op.backoffs == 0 && op.redirects == 0 && op.timeouts == 0;
   const size_t count = static_cast<size_t>(group.voters_size());
@@ -236,19 +237,12 @@ Link* Core::PickAny(Op& op, Micros now) {
   if (op.request.map().of_leader() && !named_leader_.empty()) {
     if (Link& link = links_.At(named_leader_); !link.Down(now)) return &link;
   }
-  std::vector<std::string> candidates;
-  for (const auto& [node, address] : routing_.addresses()) candidates.push_back(address);
-  for (const std::string& endpoint : options_.endpoints) {
-    if (std::find(candidates.begin(), candidates.end(), endpoint) == candidates.end()) {
-      candidates.push_back(endpoint);
-    }
-  }
+  const std::vector<Link*> candidates = AllLinks(now);
   for (size_t i = 0; i < 2 * candidates.size(); ++i) {  // Silent nodes only in the second round.
-    const std::string& address = candidates[any_cursor_++ % candidates.size()];
-    const bool avoided = i < candidates.size() && links_.Avoid(address, now);
-    Link& link = links_.At(address);
+    Link& link = *candidates[any_cursor_++ % candidates.size()];
+    const bool avoided = i < candidates.size() && links_.Avoid(link.address, now);
     if (!avoided && !link.Down(now)) return &link;
-    op.last_error = absl::StrCat(address, ": ", link.error);
+    op.last_error = absl::StrCat(link.address, ": ", link.error);
   }
   return nullptr;
 }
@@ -286,6 +280,7 @@ void Core::Send(Op& op, Link& link, Micros now) {
   }
   if (op.request.has_map() && op.tries == 0) op.known_map = routing_.installed_version();
   ++op.tries;
+  if (op.record) op.record->node = op.node != 0 ? op.node : link.node;
   op.state = Op::State::kSent;
   op.sent_at = now;
   api::Request& request = op.request;
@@ -378,7 +373,7 @@ void Core::DoubtOurMap(const api::Map& other) {
   if (ahead_since_ == 0) ahead_since_ = refreshed_at_;
   if (refreshed_at_ - ahead_since_ < kDoubtAfter || stopped_) return;
   ahead_since_ = 0;
-  named_leader_ = AddressOfMetaLeader(other);
+  named_leader_ = routing_.Dialled(AddressOfMetaLeader(other));
   api::Request request;
   request.mutable_map()->set_of_leader(true);
   AskForMap(next_id_++, std::move(request), Target::Any(), [this](const Answer& answer) {

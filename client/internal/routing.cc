@@ -29,16 +29,21 @@ absl::StatusOr<uint64_t> HashOfEncoded(std::string_view encoded) {
   return model::KeyHash(part);
 }
 
+std::string Routing::Dialled(const std::string& advertised) const {
+  const bool translated = translation_ != nullptr && translation_->contains(advertised);
+  return translated ? translation_->at(advertised) : advertised;
+}
+
+absl::Status Routing::CheckCluster(const std::string& id) const {
+  if (id.empty()) return absl::FailedPreconditionError("the node is not yet a member of a cluster");
+  if (!known_ || id == cluster_id_ || any_cluster_) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      absl::StrCat(kForeignNode, " (if ours was recovered or restored, restart this program)"));
+}
+
 absl::Status Routing::Install(const api::Map& map) {
-  if (map.cluster_id().empty()) {
-    return absl::FailedPreconditionError("the node is not yet a member of a cluster");
-  }
-  if (known_ && map.cluster_id() != cluster_id_ && any_cluster_) Forget();
-  if (known_ && map.cluster_id() != cluster_id_) {
-    return absl::FailedPreconditionError(
-        "the node belongs to another cluster; if ours was recovered or restored, restart this "
-        "program");
-  }
+  if (absl::Status ours = CheckCluster(map.cluster_id()); !ours.ok()) return ours;
+  if (known_ && map.cluster_id() != cluster_id_) Forget();
   // A map of a node that lags must not remove tables or nodes that we know.
   if (known_ && map.version() < version_) {
     for (const api::GroupDescriptor& group : map.groups()) Update(group);
@@ -57,7 +62,7 @@ absl::Status Routing::Install(const api::Map& map) {
   addresses_.clear();
   zones_.clear();
   for (const api::Node& node : map.nodes()) {
-    if (!node.client_address().empty()) addresses_[node.id()] = node.client_address();
+    if (!node.client_address().empty()) addresses_[node.id()] = Dialled(node.client_address());
     if (!node.zone().empty()) zones_[node.id()] = node.zone();
   }
   tables_.clear();
@@ -76,6 +81,7 @@ absl::Status Routing::Install(const api::Map& map) {
 
 void Routing::Forget() {
   const Routing before = std::exchange(*this, Routing());
+  translation_ = before.translation_;
   any_cluster_ = before.any_cluster_;
   shared_ = before.shared_;
   shared_undoings_ = before.shared_undoings_;
@@ -193,6 +199,13 @@ const api::GroupDescriptor* Routing::GroupOfHash(uint64_t hash) const {
 const std::string* Routing::AddressOf(uint32_t node) const {
   auto found = addresses_.find(node);
   return found == addresses_.end() ? nullptr : &found->second;
+}
+
+uint32_t Routing::NodeAt(const std::string& address) const {
+  for (const auto& [node, known] : addresses_) {
+    if (known == address) return node;
+  }
+  return 0;
 }
 
 std::string_view Routing::ZoneOf(uint32_t node) const {

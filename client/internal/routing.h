@@ -21,8 +21,15 @@ namespace fastpath::client::internal {
 // The hash of an encoded partition key. InvalidArgument: it is none.
 absl::StatusOr<uint64_t> HashOfEncoded(std::string_view encoded);
 
+inline constexpr char kForeignNode[] = "a node of another cluster answers at its address";
+
 class Routing {
  public:
+  // As Options::addresses, which must outlive this object. It applies to all addresses below.
+  void Translate(const std::map<std::string, std::string>* addresses) { translation_ = addresses; }
+  std::string Dialled(const std::string& advertised) const;
+  // FailedPrecondition: the id is empty, or that of another cluster than our map's.
+  absl::Status CheckCluster(const std::string& id) const;
   // Keeps descriptors that are known in a newer epoch. FailedPrecondition, and nothing
   // changes: the map is of another cluster, or of a node that has not joined one yet.
   absl::Status Install(const api::Map& map);
@@ -56,6 +63,7 @@ class Routing {
   const api::GroupDescriptor* GroupOfHash(uint64_t hash) const;
   const std::string* AddressOf(uint32_t node) const;  // Its address for clients.
   std::string_view ZoneOf(uint32_t node) const;       // Empty: the map names none.
+  uint32_t NodeAt(const std::string& address) const;  // 0: none.
   const api::Table* Table(std::string_view name) const;
   // The hash that places the request, by its route. FailedPrecondition: needs the schema of a table
   // that is not known. InvalidArgument: no usable key.
@@ -81,6 +89,7 @@ class Routing {
   void IndexRanges();
   void InheritStamps(const std::map<uint32_t, api::GroupDescriptor>& before);
 
+  const std::map<std::string, std::string>* translation_ = nullptr;
   bool known_ = false;
   bool any_cluster_ = false;
   bool tables_added_ = false;  // Since the last map.

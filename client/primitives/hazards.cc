@@ -67,7 +67,9 @@ void internal::LookForHazard(Client& client, const std::string& table, partition
               });
   };
   const auto typed = [](const Answer&) -> Result<Nothing> { return Nothing{}; };
-  Client::Impl::Make<Nothing>(Client::Impl::Of(client), std::move(begin), typed)
+  const LimitScope unlimited(nullptr);
+  Client::Impl::Make<Nothing>(Client::Impl::Of(client), std::move(begin), typed,
+                              Client::Impl::kUnreported)
       .Then([](const Result<Nothing>&) {});
 }
 

@@ -86,9 +86,12 @@ void Feed::ServeUntil(int64_t until_us) {
   Serve();
 }
 
-void Feed::Next(Operation<StreamBatch>::Callback done) {
+void Feed::Next(Operation<StreamBatch>::Callback done, LimitPtr limit) {
+  if (waiting_.size() >= kWaitingCallsLimit) {
+    std::erase_if(waiting_, [](const auto& each) { return each.ended(); });
+  }
   if (waiting_.size() >= kWaitingCallsLimit) return done(TooManyWaiting());
-  waiting_.push_back(std::move(done));
+  waiting_.emplace_back(client_, std::move(done), std::move(limit));
   Serve();
 }
 
@@ -106,11 +109,12 @@ void Feed::GiveBack(uint32_t shard, uint64_t ticket, bool gap) {
   Read(shard, gap);
 }
 
-void Feed::AwaitStart(Operation<Nothing>::Callback done) {
+void Feed::AwaitStart(Operation<Nothing>::Callback done, LimitPtr limit) {
   if (started_) return done(Nothing{});
   if (closed_) return done(FeedClosed());
+  std::erase_if(waiting_for_start_, [](const auto& each) { return each.ended(); });
   if (waiting_for_start_.size() >= kWaitingCallsLimit) return done(TooManyWaiting());
-  waiting_for_start_.push_back(std::move(done));
+  waiting_for_start_.emplace_back(client_, std::move(done), std::move(limit));
 }
 
 void Feed::MarkStarted() {
@@ -432,9 +436,13 @@ std::optional<Result<StreamBatch>> Feed::Take() {
 
 void Feed::Serve() {
   while (!waiting_.empty()) {
+    if (waiting_.front().ended()) {
+      waiting_.pop_front();
+      continue;
+    }
     std::optional<Result<StreamBatch>> result = Take();
     if (!result) return;
-    Operation<StreamBatch>::Callback done = std::move(waiting_.front());
+    const Waiter<StreamBatch> done = std::move(waiting_.front());
     waiting_.pop_front();
     done(*std::move(result));
   }

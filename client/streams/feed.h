@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "client/streams/reader.h"
+#include "client/streams/waiter.h"
 #include "partition/protocol/map.h"
 
 namespace fastpath::client::internal {
@@ -66,12 +67,12 @@ class Feed : public std::enable_shared_from_this<Feed> {
   // The shard's successors if it is finished, otherwise none.
   std::vector<uint32_t> SuccessorsIfFinished(uint32_t shard) const;
 
-  void Next(Operation<StreamBatch>::Callback done);
+  void Next(Operation<StreamBatch>::Callback done, LimitPtr limit);
   // Ignores a batch that is done already, or whose shard was removed since.
   void Done(uint32_t shard, uint64_t ticket);
   // Likewise, but the shard reads the batch's records again.
   void GiveBack(uint32_t shard, uint64_t ticket, bool gap);
-  void AwaitStart(Operation<Nothing>::Callback done);
+  void AwaitStart(Operation<Nothing>::Callback done, LimitPtr limit);
   void MarkStarted();
   // Reports the failure to one Next. Only the newest is kept. SHUTTING_DOWN closes the feed.
   void Fail(Failure failure);
@@ -152,8 +153,8 @@ class Feed : public std::enable_shared_from_this<Feed> {
   uint64_t issued_ = 0;            // Generations and tickets.
   std::deque<StreamBatch> ready_;  // At most one of each shard.
   std::optional<Failure> failure_;
-  std::deque<Operation<StreamBatch>::Callback> waiting_;
-  std::vector<Operation<Nothing>::Callback> waiting_for_start_;
+  std::deque<Waiter<StreamBatch>> waiting_;
+  std::vector<Waiter<Nothing>> waiting_for_start_;
   std::multiset<int64_t> caught_up_times_;  // One of each shard.
   std::atomic<int64_t> caught_up_at_ = StreamReader::kNever;
   int64_t until_us_ = INT64_MAX;

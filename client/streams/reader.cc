@@ -18,6 +18,7 @@ class StreamReader::Impl : public std::enable_shared_from_this<Impl> {
         from_oldest_(options.from_oldest) {}
 
   void Start() {
+    const internal::LimitScope unlimited(nullptr);
     feed->ListShards().Then([self = shared_from_this()](const Result<api::Map>& map) {
       if (!map.ok()) {
         self->feed->Fail(map.failure());
@@ -27,10 +28,11 @@ class StreamReader::Impl : public std::enable_shared_from_this<Impl> {
     });
   }
 
-  void Next(Operation<StreamBatch>::Callback done) {
+  void Next(Operation<StreamBatch>::Callback done, internal::LimitPtr limit) {
     if (waits_) return done(Failure{Outcome::kRefused, api::INVALID, "another Next is waiting"});
     waits_ = true;
     next_ = std::move(done);
+    next_limit_ = std::move(limit);
     BeginNext();
   }
 
@@ -39,6 +41,7 @@ class StreamReader::Impl : public std::enable_shared_from_this<Impl> {
   // the shards that are ready. Any thread.
   bool FollowBatch(Operation<StreamBatch>::Callback& done) {
     if (in_batch_ != this || waits_ || closing || thread.inherited()) return false;
+    if (internal::LimitScope::Current() != nullptr) return false;
     waits_ = true;
     next_ = std::move(done);
     return true;
@@ -66,7 +69,8 @@ class StreamReader::Impl : public std::enable_shared_from_this<Impl> {
       Operation<StreamBatch>::Callback done = std::exchange(next_, nullptr);
       feed->Done(last_shard_, last_ticket_);
       feed->Next([self = shared_from_this(), done = std::move(done)](
-                     Result<StreamBatch> batch) mutable { self->End(done, std::move(batch)); });
+                     Result<StreamBatch> batch) mutable { self->End(done, std::move(batch)); },
+                 std::exchange(next_limit_, nullptr));
     }
     begins_ = false;
   }
@@ -85,7 +89,8 @@ class StreamReader::Impl : public std::enable_shared_from_this<Impl> {
   static inline thread_local const Impl* in_batch_ = nullptr;
   const bool from_oldest_;
   Operation<StreamBatch>::Callback next_;  // Of a Next that the feed does not have yet.
-  bool begins_ = false;                    // BeginNext is running.
+  internal::LimitPtr next_limit_;
+  bool begins_ = false;  // BeginNext is running.
   bool waits_ = false;
   uint32_t last_shard_ = 0;
   uint64_t last_ticket_ = 0;
@@ -103,13 +108,14 @@ StreamReader::~StreamReader() {
 }
 
 Operation<Nothing> StreamReader::Started() {
-  return impl_->thread.Run<Nothing>(
-      [feed = impl_->feed](auto done) { feed->AwaitStart(std::move(done)); });
+  return impl_->thread.Run<Nothing>([feed = impl_->feed](auto done, auto limit) {
+    feed->AwaitStart(std::move(done), std::move(limit));
+  });
 }
 
 Operation<StreamBatch> StreamReader::Next() {
-  Operation<StreamBatch> in_turn =
-      impl_->thread.Run<StreamBatch>([impl = impl_](auto done) { impl->Next(std::move(done)); });
+  Operation<StreamBatch> in_turn = impl_->thread.Run<StreamBatch>(
+      [impl = impl_](auto done, auto limit) { impl->Next(std::move(done), std::move(limit)); });
   return Operation<StreamBatch>(
       [impl = impl_, in_turn = std::move(in_turn)](Operation<StreamBatch>::Callback done) mutable {
         if (!impl->FollowBatch(done)) std::move(in_turn).Then(std::move(done));

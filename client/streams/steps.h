@@ -63,6 +63,7 @@ inline Operation<Nothing> AllOf(std::vector<Operation<Nothing>> steps) {
 
 // Runs `work` on the client's thread after `sleep`, unless the client is closed first.
 inline void RunAfter(Operation<Nothing> sleep, absl::AnyInvocable<void()> work) {
+  const LimitScope unlimited(nullptr);
   std::move(sleep).Then([work = std::move(work)](const Result<Nothing>& woken) mutable {
     if (woken.ok()) work();
   });
@@ -82,12 +83,22 @@ class ClientThread {
     return Finished<Nothing>(Failure{Outcome::kRefused, api::SHUTTING_DOWN, kUsedAfterFork});
   }
 
-  // An operation that calls `begin(done)` on the client's thread.
+  // An operation that calls `begin(done, limit)` on the client's thread. The operations that this
+  // begins have no limit, since they also serve later calls.
   template <class T>
-  Operation<T> Run(typename Operation<T>::Start begin) const {
-    return AndThen<T>(Enter(), [begin = std::move(begin)](Nothing) mutable {
-      return Operation<T>(std::move(begin));
+  Operation<T> Run(
+      absl::AnyInvocable<void(typename Operation<T>::Callback, LimitPtr)> begin) const {
+    Operation<T> entered([begin = std::move(begin)](typename Operation<T>::Callback done) mutable {
+      const LimitPtr limit = LimitScope::Current();
+      const LimitScope unlimited(nullptr);
+      auto limited = [limit, done = std::move(done)](Result<T> result) mutable {
+        const LimitScope scope(limit);
+        done(std::move(result));
+      };
+      begin(std::move(limited), limit);
     });
+    return AndThen<T>(
+        Enter(), [entered = std::move(entered)](Nothing) mutable { return std::move(entered); });
   }
 
  private:

@@ -388,17 +388,20 @@ Subscription::Subscription(Client& client, std::string table, std::string group,
 }
 
 Subscription::~Subscription() {
+  const internal::LimitScope unlimited(nullptr);
   std::move(closing_).Then([](const Result<Nothing>&) {});
 }
 
 Operation<Nothing> Subscription::Started() {
-  return worker_->thread.Run<Nothing>(
-      [feed = worker_->feed](auto done) { feed->AwaitStart(std::move(done)); });
+  return worker_->thread.Run<Nothing>([feed = worker_->feed](auto done, auto limit) {
+    feed->AwaitStart(std::move(done), std::move(limit));
+  });
 }
 
 Operation<StreamBatch> Subscription::Next() {
-  return worker_->thread.Run<StreamBatch>(
-      [feed = worker_->feed](auto done) { feed->Next(std::move(done)); });
+  return worker_->thread.Run<StreamBatch>([feed = worker_->feed](auto done, auto limit) {
+    feed->Next(std::move(done), std::move(limit));
+  });
 }
 
 void Subscription::Done(const StreamBatch& batch) {
@@ -417,8 +420,11 @@ void Subscription::GiveBack(const StreamBatch& batch) {
 bool Subscription::Holds(const StreamBatch& batch) const { return worker_->Holds(batch.fence); }
 
 Operation<Nothing> Subscription::Close() {
-  return worker_->thread.Run<Nothing>(
-      [worker = worker_](auto done) { worker->Close(std::move(done)); });
+  return worker_->thread.Run<Nothing>([worker = worker_](auto done, auto limit) {
+    internal::NoteWrite(
+        limit.get());  // The worker leaves its group, even if nobody waits for that.
+    worker->Close(internal::Waiter<Nothing>(worker->client, std::move(done), std::move(limit)));
+  });
 }
 
 }  // namespace fastpath::client

@@ -36,6 +36,7 @@ constexpr size_t kSharedParserBytes = 512u << 10;
 client::Options CoreOptions(const GatewayOptions& options) {
   client::Options core;
   core.endpoints = options.endpoints;
+  core.cluster_id = options.cluster_id;
   core.tls = options.tls;
   core.zone = options.zone;
   core.deadline = kDeadline;

@@ -1,11 +1,12 @@
 #include "node/io/network.h"
 
-#include <asio/connect.hpp>
 #include <asio/ip/tcp.hpp>
 #include <chrono>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "client/internal/io/connect.h"
 #include "node/io/tcp_connection.h"
 #include "partition/protocol/host_port.h"
 
@@ -122,7 +123,10 @@ namespace {
 // One attempt: resolve, connect, secure, give up after the timeout.
 struct Attempt : std::enable_shared_from_this<Attempt> {
   explicit Attempt(asio::io_context& context)
-      : resolver(context), socket(context), timeout(context) {}
+      : resolver(context),
+        connector(std::make_shared<client::internal::Connector>(context)),
+        socket(context),
+        timeout(context) {}
 
   void Start(const HostPort& target) {
     host = target.host;
@@ -133,21 +137,22 @@ struct Attempt : std::enable_shared_from_this<Attempt> {
     asio::error_code not_numeric;
     const auto ip = asio::ip::make_address(target.host, not_numeric);
     if (!not_numeric) {
-      const tcp::endpoint endpoint(ip, static_cast<uint16_t>(std::stoi(target.port)));
-      socket.tcp().async_connect(
-          endpoint,
-          [self = shared_from_this()](const asio::error_code& error) { self->Connected(error); });
-      return;
+      return Connect({tcp::endpoint(ip, static_cast<uint16_t>(std::stoi(target.port)))});
     }
     resolver.async_resolve(
         target.host, target.port,
         [self = shared_from_this()](const asio::error_code& error, tcp::resolver::results_type r) {
-          if (error) return self->Finish(error);
-          asio::async_connect(self->socket.tcp(), r,
-                              [self](const asio::error_code& failed, const tcp::endpoint&) {
-                                self->Connected(failed);
-                              });
+          if (error || r.empty()) return self->Finish(error ? error : asio::error::host_not_found);
+          if (self->done) self->Connect(std::vector<tcp::endpoint>(r.begin(), r.end()));
         });
+  }
+
+  // The timer's handler keeps this object alive meanwhile.
+  void Connect(std::vector<tcp::endpoint> addresses) {
+    connector->Start(std::move(addresses), [this](const asio::error_code& error, tcp::socket made) {
+      socket.tcp() = std::move(made);
+      Connected(error);
+    });
   }
 
   void Connected(const asio::error_code& error) {
@@ -162,11 +167,13 @@ struct Attempt : std::enable_shared_from_this<Attempt> {
     auto callback = std::exchange(done, nullptr);
     timeout.cancel();
     resolver.cancel();
+    connector->Cancel();
     if (error) socket.Close();
     callback(error, socket);
   }
 
   tcp::resolver resolver;
+  std::shared_ptr<client::internal::Connector> connector;
   Socket socket;
   std::shared_ptr<client::internal::TlsContext> tls;
   std::string host;

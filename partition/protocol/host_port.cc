@@ -3,6 +3,8 @@
 #include <charconv>
 
 #include "absl/strings/numbers.h"
+#include "absl/strings/str_replace.h"
+#include "partition/model/text_list.h"
 
 namespace fastpath {
 namespace {
@@ -46,6 +48,27 @@ bool HasHostAndPort(std::string_view address) {
 
 std::string WithPort(std::string_view address, uint16_t port) {
   return std::string(HostAsWritten(address)) + ":" + std::to_string(port);
+}
+
+absl::StatusOr<std::map<std::string, std::string>> ParseAddressPairs(
+    const std::vector<std::string>& lists) {
+  std::map<std::string, std::string> pairs;
+  for (const std::string& list : lists) {
+    const std::string tight = absl::StrReplaceAll(list, {{" = ", "="}, {" =", "="}, {"= ", "="}});
+    for (const std::string& pair : model::SplitWords(tight)) {
+      const size_t equals = pair.find('=');
+      const std::string advertised = pair.substr(0, equals);
+      const std::string dialled = equals == std::string::npos ? "" : pair.substr(equals + 1);
+      if (!HasHostAndPort(advertised) || !HasHostAndPort(dialled)) {
+        return absl::InvalidArgumentError(
+            "\"" + pair + "\" is not ADVERTISED=HOST:PORT, such as db1:7400=127.0.0.1:17400");
+      }
+      if (pairs.emplace(advertised, dialled).first->second != dialled) {
+        return absl::InvalidArgumentError(advertised + " has two addresses to dial");
+      }
+    }
+  }
+  return pairs;
 }
 
 }  // namespace fastpath

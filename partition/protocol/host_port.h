@@ -3,9 +3,13 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
+
+#include "absl/status/statusor.h"
 
 namespace fastpath {
 
@@ -27,5 +31,10 @@ bool HasHostAndPort(std::string_view address);
 
 // Returns the address with another port. The host keeps its spelling.
 std::string WithPort(std::string_view address, uint16_t port);
+
+// Reads lists of "ADVERTISED=HOST:PORT", with commas or white space between the pairs.
+// InvalidArgument names a pair that is malformed, or that contradicts another.
+absl::StatusOr<std::map<std::string, std::string>> ParseAddressPairs(
+    const std::vector<std::string>& lists);
 
 }  // namespace fastpath

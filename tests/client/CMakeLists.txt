@@ -8,6 +8,7 @@ fastpath_test_level(client_test_server 1)
 
 fastpath_test_program(client_core_tests 0 ONE_THREAD client_test_sim)
 fastpath_test(client_core core_test.cc)
+fastpath_test(client_reach reach_test.cc)
 fastpath_test(client_scan scan_test.cc)
 fastpath_test(client_tables tables_test.cc each_group_test.cc)
 fastpath_test(client_batch batch_test.cc)
@@ -17,10 +18,17 @@ fastpath_test_program(client_tests 0 client_test_server)
 fastpath_test(client_builders builders_test.cc)
 fastpath_test(client_text text_test.cc)
 fastpath_test(client_faces client_test.cc loop_test.cc)
+fastpath_test(client_limits limits_test.cc)
 # The label keeps it from the sanitizers, which support no new threads in the child of a program with threads.
 fastpath_test(client_fork fork_test.cc LABELS slow)
 fastpath_test(client_regions regions_test.cc)
 fastpath_test(client_primitive_faces primitives/faces_test.cc)
+
+foreach(asio asio boost_asio)
+  fastpath_test_program(client_${asio}_tests 0 client_test_server)
+  fastpath_test(client_${asio} async_test.cc)
+endforeach()
+target_compile_definitions(client_boost_asio_tests PRIVATE WITH_BOOST)
 
 find_package(ZLIB REQUIRED)
 fastpath_test_program(cli_tests 1 fastpath_cli client_test_server ZLIB::ZLIB STARTS fastpath)
@@ -37,6 +45,9 @@ add_test(NAME client_first_use COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURR
 set_tests_properties(client_commands client_at_rest client_first_use PROPERTIES TIMEOUT 300 LABELS "slow;rocksdb"
   ENVIRONMENT "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/support")
 fastpath_needs(client_first_use PROGRAMS fastpath-pair)
+add_test(NAME client_tunnels COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/tunnels_test.py)
+set_tests_properties(client_tunnels PROPERTIES TIMEOUT 300 LABELS "slow;rocksdb"
+  ENVIRONMENT "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/tls")
 
 # Replaces the client's own loop, so it is linked before the library.
 add_library(client_on_simulation OBJECT primitives/simulated.cc)

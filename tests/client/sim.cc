@@ -142,8 +142,12 @@ void SimWorld::SendRaw(uint32_t id, std::string frame) {
 api::Reply SimWorld::MapOf(uint32_t node, const api::MapRequest& request) const {
   const bool knows = node == meta_leader || !followers_map;
   if (!knows && request.of_leader()) return ReplyOf(api::NOT_LEADER);
-  const api::Map& known = knows ? map : *followers_map;
+  const api::Map known = nodes_.at(node).own_map.value_or(knows ? map : *followers_map);
   api::Reply reply;
+  if (names_origin) {
+    reply.mutable_origin()->set_cluster_id(known.cluster_id());
+    reply.mutable_origin()->set_node(node);
+  }
   if (request.newer_than() == 0 || known.version() > request.newer_than()) {
     *reply.mutable_map() = known;
   }
@@ -155,7 +159,11 @@ void SimWorld::Arrived(uint32_t id, const std::shared_ptr<Conn>& conn, const std
   api::Request request;
   if (!request.ParseFromString(frame)) std::abort();
   std::optional<api::Reply> reply;
-  if (request.has_map()) {
+  if (nodes_.at(id).refuses_key) {
+    reply = ReplyOf(api::UNAUTHENTICATED, "the key is wrong");
+  } else if (request.map().newer_than() == UINT64_MAX) {
+    reply = MapOf(id, request.map());
+  } else if (request.has_map()) {
     ++maps_asked;
     if (answer_maps) reply = MapOf(id, request.map());
   } else {

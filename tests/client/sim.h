@@ -55,6 +55,8 @@ class SimWorld : public Clock, public Random, public Executor, public Dialer {
     bool full = false;     // Closes each connection after a frame that answers no request.
     bool silent = false;   // Reads but never answers, like a paused process.
     bool clogged = false;  // Takes no more bytes, but its answers still arrive.
+    bool refuses_key = false;
+    std::optional<api::Map> own_map;  // It belongs to another cluster.
     uint64_t dials = 0;
     std::vector<std::shared_ptr<Conn>> conns;
   };
@@ -78,11 +80,12 @@ class SimWorld : public Clock, public Random, public Executor, public Dialer {
   api::Map map;
   Script script;  // For everything but maps, if set.
   bool answer_maps = true;
+  bool names_origin = true;  // Older nodes do not.
   // If set, the older map that all nodes except meta's leader still have.
   std::optional<api::Map> followers_map;
   uint32_t meta_leader = 1;
   std::vector<Seen> seen;  // All but maps.
-  int maps_asked = 0;
+  int maps_asked = 0;      // Without the greetings and probes that want none.
   // Answers OK to everything it knows, as the leader of everything.
   std::optional<api::Reply> Fine(uint32_t node, const api::Request& request);
 

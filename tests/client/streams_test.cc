@@ -222,6 +222,37 @@ TEST(CallsToOneGroup, NameTheBucketsThatTheyCover) {
   }
 }
 
+TEST(StreamReading, ANextThatEndsByItsLimitLosesNoRecord) {
+  for (const bool in_group : {false, true}) {
+    World world(1);
+    Consumer& consumer = world.consumers.emplace_back(world.Add("consumer"), world.ledger);
+    Client& client = *consumer.program.client;
+    if (in_group) {
+      consumer.worker.emplace(client, kCounters, kGroup, SubscriptionOptions(),
+                              consumer.program.clock);
+    } else {
+      consumer.reader.emplace(client, kCounters, ReaderOptions(), consumer.program.clock);
+    }
+    const auto next = [&] { return in_group ? consumer.worker->Next() : consumer.reader->Next(); };
+    EXPECT_EQ(world.Run(next().Within(std::chrono::seconds(30))).code(), api::DEADLINE);
+    world.StartWriting();
+    int stopped = 0;
+    for (int i = 0; i < 500; ++i) {
+      std::stop_source stop;
+      client.Sleep(Milliseconds(i % 30)).Then([stop](auto) mutable { stop.request_stop(); });
+      const Result<StreamBatch> batch = world.Run(next().StopOn(stop.get_token()));
+      stopped += batch.code() == api::CANCELLED;
+      if (batch.ok()) world.ledger.Handle(*batch);
+      if (batch.ok() && in_group) consumer.worker->Done(*batch);
+    }
+    EXPECT_GT(stopped, 50);
+    EXPECT_GT(world.ledger.records, 50);
+    consumer.Pull();
+    world.ExpectAllHandled();
+    EXPECT_EQ(world.ledger.repeats, 0);
+  }
+}
+
 TEST(StreamReading, ReturnsEachRecordOnceWhileLeadersDie) {
   sim::ForEachSeed(sim::SeedCount(1), [](uint64_t seed) {
     World world(seed);

@@ -147,6 +147,34 @@ TEST_F(AnotherCluster, AnEmptyFirstNodeStopsUntilItJoins) {
   });
 }
 
+TEST_F(AnotherCluster, ItGetsNoCallOfOurClients) {
+  ForEachSeed(kSeeds, [&](uint64_t seed) {
+    StartCluster(Calm(seed));
+    Write("before", "ours");
+    cluster().Kill(0, Death::kProcess);
+    cluster().LoseDisk(0);
+    cluster().ForgetSeeds(0);
+    cluster().Isolate(0);
+    cluster().Start(0);
+    ClientHost theirs(&loop(), &fabric(), "theirs", seed, {cluster().client_endpoints()[0]},
+                      kPatience);
+    const auto ask = [&](api::Request request, Target target) {
+      std::optional<Answer> answer;
+      theirs.core().Call(std::move(request), target, 0,
+                         [&](Answer got) { answer = std::move(got); });
+      while (!answer) RunFor(kSecond / 100);
+      return Must(*answer);
+    };
+    ask(CreateTable(kTable, false), Target::Group(0));
+    for (int i = 0; i < 40; ++i) {
+      const std::string key = std::to_string(i);
+      Write(key, "ours");
+      EXPECT_TRUE(Must(Ask(Get(kTable, "before", /*eventual=*/true))).get().found());
+      EXPECT_FALSE(ask(Get(kTable, key, /*eventual=*/false), Target::Key()).get().found());
+    }
+  });
+}
+
 // Its table is only in the log when it starts, and the calls begin before it has applied that.
 TEST_F(AnotherCluster, ANodeWithATableOnlyWarns) {
   ForEachSeed(kSeeds, [&](uint64_t seed) {

@@ -149,6 +149,10 @@ void Fabric::Connect(std::shared_ptr<Process> from, std::string address, Connect
       done(std::make_unique<SimConnection>(fabric, *std::move(wire), 0));
     });
   };
+  if (const auto found = diversions_.find(address);
+      found != diversions_.end() && found->second.first.contains(from->host)) {
+    address = found->second.second;
+  }
   HostId to = 0;
   const bool known = FindHost(address, &to) != nullptr;
   if (!known || Cut(from->host, to) || Cut(to, from->host) ||
@@ -409,6 +413,16 @@ bool Fabric::BreakOne(bool half_open) {
   Lose(wire, side, Reset());
   if (!half_open) Lose(wire, 1 - side, Reset());
   return true;
+}
+
+void Fabric::Divert(std::set<HostId> from, const std::string& address, std::string instead) {
+  HostId to = 0;
+  FindHost(address, &to);
+  for (const auto& [id, wire] : std::map(wires_)) {
+    if (!from.contains(wire->host(0)) || wire->host(1) != to) continue;
+    for (const int side : {0, 1}) Lose(wire, side, Reset());
+  }
+  diversions_[address] = {std::move(from), std::move(instead)};
 }
 
 void Fabric::StopLosing() {

@@ -98,6 +98,9 @@ class Fabric {
     blocked_ports_.insert({from, to, of_peers});
   }
   void UnblockPorts();
+  // Resets these hosts' connections to the address, and leads their new ones to `instead`. It
+  // replaces the address's earlier diversion.
+  void Divert(std::set<HostId> from, const std::string& address, std::string instead);
   void UnblockAll();  // Hosts, places and ports.
   // Added to the latency of every frame from and to `host`; 0 ends it.
   void Slow(HostId host, Micros extra);
@@ -167,6 +170,7 @@ class Fabric {
   std::set<std::pair<HostId, HostId>> blocked_;
   std::set<std::pair<PlaceId, PlaceId>> blocked_places_;
   std::set<std::tuple<HostId, HostId, bool>> blocked_ports_;
+  std::map<std::string, std::pair<std::set<HostId>, std::string>> diversions_;
   std::map<std::pair<PlaceId, PlaceId>, Micros> distances_;
   std::map<std::pair<PlaceId, PlaceId>, Pipe> pipes_;
   std::map<uint64_t, WirePtr> wires_;  // With at least one end alive.

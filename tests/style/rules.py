@@ -101,6 +101,8 @@ ROOMS = {
                                      libraries=("absl", "protobuf", "libpq", "posix")),
     "client/hybrid": dict(rooms=_BELOW_HYBRID, libraries=("absl", "protobuf", "libpq", "toml", "posix",
                                                           "asio", "beast", "prometheus")),
+    # Only programs include these headers, with an asio of their own.
+    "client/asio": dict(rooms=("client",), libraries=("asio",)),
     "client": dict(rooms=("client/internal", "client/internal/io", "client/internal/io/tls", "pure"),
                    libraries=("absl", "protobuf", "posix")),
     "tests": dict(rooms="any", libraries="any"),
@@ -109,6 +111,7 @@ ROOMS = {
 
 # These folders belong to the room of another folder.
 ANNEXES = {
+    "client/asio": ("client/asio.h", "client/boost_asio.h"),
     "client/hybrid/daemon": tuple(f"client/hybrid/{folder}/" for folder in
                                   ("projector", "verify", "setup", "write_behind", "modes", "commands")),
     "client/hybrid/repository": ("client/hybrid/reports/",),

@@ -26,10 +26,7 @@ Result<ClusterView> Look(Client& client, std::chrono::milliseconds patience) {
           std::lock_guard lock(mutex);
           if (status.code() == api::ACCESS_DENIED) denied = status.failure();
           // After a node has lost its disk, another one answers at its address.
-          if (status.ok() && !status->cluster_id().empty() &&
-              status->cluster_id() != view.map.cluster_id()) {
-            view.unreachable[id] = "a node of another cluster answers at its address";
-          } else if (status.ok() && status->node() == id) {
+          if (status.ok() && status->node() == id) {
             view.nodes[id] = *std::move(status);
           } else {
             view.unreachable[id] = status.ok() ? "another node answers there" : status.message();

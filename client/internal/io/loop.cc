@@ -70,7 +70,8 @@ class AsioLoop : public Loop {
         work_(asio::make_work_guard(io_)),
         executor_(io_, clock_),
         dialer_(io_,
-                options.tls.ca_file.empty() ? nullptr : std::make_shared<TlsContext>(options.tls)),
+                options.tls.ca_file.empty() ? nullptr : std::make_shared<TlsContext>(options.tls),
+                options.addresses),
         busy_poll_(options.busy_poll.count()) {
     core_.emplace(std::move(options), Ports{&clock_, &random_, &executor_, &dialer_});
     key_watch_.emplace(*core_, *this);

@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 #include <random>
+#include <string>
 
 #include "client/internal/ports.h"
 
@@ -46,8 +47,10 @@ class TlsContext;
 // TCP to "host:port", with the client preface and frames of partition/protocol/frame.h.
 class TcpDialer : public Dialer {
  public:
-  // With `tls` every connection uses TLS.
-  TcpDialer(asio::io_context& io, std::shared_ptr<TlsContext> tls);
+  // With `tls` every connection uses TLS. `addresses` are as in Options: behind a tunnel, a
+  // node's certificate must have its advertised name.
+  TcpDialer(asio::io_context& io, std::shared_ptr<TlsContext> tls,
+            const std::map<std::string, std::string>& addresses = {});
 
   // Frames that are sent during its life leave at its end, instead of in the loop's next turn.
   class Batch {
@@ -68,6 +71,8 @@ class TcpDialer : public Dialer {
   asio::io_context& io_;
   std::shared_ptr<TlsContext> tls_;
   std::shared_ptr<Outbox> outbox_;
+  std::map<std::string, std::string> advertised_hosts_;  // By the address to dial.
+  std::map<std::string, size_t> dials_;  // Counts them for each address with a name.
 };
 
 }  // namespace fastpath::client::internal

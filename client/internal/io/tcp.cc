@@ -1,5 +1,6 @@
 #include <netinet/tcp.h>
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 #include <vector>
@@ -7,6 +8,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "client/internal/io/blocked_signals.h"
+#include "client/internal/io/connect.h"
 #include "client/internal/io/ports.h"
 #include "client/internal/io/socket.h"
 #include "partition/protocol/frame.h"
@@ -22,6 +24,8 @@ constexpr size_t kReadBytes = 64u << 10;
 constexpr size_t kKeptSendBytes = 256u << 10;
 // For connecting, and again for TLS. The kernel would try for two minutes, with ever longer pauses.
 constexpr std::chrono::seconds kHandshakeTimeout{10};
+
+constexpr size_t kCountedNamesLimit = 4096;
 
 class Stream;
 
@@ -178,8 +182,10 @@ class TcpChannel : public Channel {
 
 // An attempt to connect, kept alive by its handlers.
 struct Dialing : std::enable_shared_from_this<Dialing> {
-  explicit Dialing(asio::io_context& io) : resolver(io), socket(io), timeout(io) {}
+  explicit Dialing(asio::io_context& io)
+      : resolver(io), connector(std::make_shared<Connector>(io)), socket(io), timeout(io) {}
   tcp::resolver resolver;
+  std::shared_ptr<Connector> connector;
   Socket socket;
   asio::steady_timer timeout;
   std::shared_ptr<TlsContext> tls;
@@ -191,6 +197,15 @@ struct Dialing : std::enable_shared_from_this<Dialing> {
     timeout.expires_after(kHandshakeTimeout);
     timeout.async_wait([self = shared_from_this()](const asio::error_code& cancelled) {
       if (!cancelled) self->End(asio::error::timed_out);
+    });
+  }
+
+  // The timer's handler keeps this object alive meanwhile.
+  void Connect(std::vector<tcp::endpoint> addresses) {
+    LimitTime();
+    connector->Start(std::move(addresses), [this](const asio::error_code& error, tcp::socket made) {
+      socket.tcp() = std::move(made);
+      Connected(error);
     });
   }
 
@@ -207,6 +222,7 @@ struct Dialing : std::enable_shared_from_this<Dialing> {
     const auto ended = std::exchange(done, nullptr);
     if (!ended) return;
     timeout.cancel();
+    connector->Cancel();
     if (error) {
       const std::string why = socket.Explain(error);
       socket.Close();
@@ -214,7 +230,6 @@ struct Dialing : std::enable_shared_from_this<Dialing> {
       return;
     }
     asio::error_code ignored;
-    ::fcntl(socket.tcp().native_handle(), F_SETFD, FD_CLOEXEC);
     socket.tcp().non_blocking(true, ignored);
     socket.tcp().set_option(tcp::no_delay(true), ignored);
     // Notices in seconds that the peer is gone; by default the kernel takes fifteen minutes.
@@ -237,8 +252,13 @@ void Outbox::Flush() {
   flushing_.clear();
 }
 
-TcpDialer::TcpDialer(asio::io_context& io, std::shared_ptr<TlsContext> tls)
-    : io_(io), tls_(std::move(tls)), outbox_(std::make_shared<Outbox>(io)) {}
+TcpDialer::TcpDialer(asio::io_context& io, std::shared_ptr<TlsContext> tls,
+                     const std::map<std::string, std::string>& addresses)
+    : io_(io), tls_(std::move(tls)), outbox_(std::make_shared<Outbox>(io)) {
+  for (const auto& [advertised, dialled] : addresses) {
+    if (const auto parts = CutHostPort(advertised)) advertised_hosts_[dialled] = parts->host;
+  }
+}
 
 TcpDialer::Batch::Batch(TcpDialer& dialer) : outbox_(*dialer.outbox_) { outbox_.Hold(); }
 TcpDialer::Batch::~Batch() { outbox_.Flush(); }
@@ -258,30 +278,26 @@ void TcpDialer::Dial(const std::string& address,
   const std::string& port = parts->port;
   dialing->tls = tls_;
   dialing->outbox = outbox_;
-  dialing->host = host;
+  dialing->host = advertised_hosts_.contains(address) ? advertised_hosts_[address] : host;
   // asio resolves names one at a time, so an IP address must not wait behind a name that hangs.
   asio::error_code no_ip;
   const auto ip = asio::ip::make_address(host, no_ip);
   uint32_t number = 0;
   if (!no_ip && absl::SimpleAtoi(port, &number) && number <= UINT16_MAX) {
-    dialing->LimitTime();
-    dialing->socket.tcp().async_connect(
-        tcp::endpoint(ip, static_cast<uint16_t>(number)),
-        [dialing](const asio::error_code& error) { dialing->Connected(error); });
-    return;
+    return dialing->Connect({tcp::endpoint(ip, static_cast<uint16_t>(number))});
   }
-  const BlockedSignals blocked;  // The first name starts a thread.
+  // Each dial begins with another address, since a frozen or foreign node accepts connections too.
+  if (dials_.size() >= kCountedNamesLimit) dials_.clear();
+  const size_t turn = dials_[address]++;
+  const BlockedSignals blocked;  // The resolver starts a thread.
   dialing->resolver.async_resolve(
-      host, port, [dialing](const asio::error_code& error, tcp::resolver::results_type found) {
-        if (error) {
-          dialing->End(error);
-          return;
-        }
-        dialing->LimitTime();
-        asio::async_connect(dialing->socket.tcp(), found,
-                            [dialing](const asio::error_code& error, const tcp::endpoint&) {
-                              dialing->Connected(error);
-                            });
+      host, port,
+      [dialing, turn](const asio::error_code& error, const tcp::resolver::results_type& found) {
+        if (error || found.empty())
+          return dialing->End(error ? error : asio::error::host_not_found);
+        std::vector<tcp::endpoint> all(found.begin(), found.end());
+        std::ranges::rotate(all, all.begin() + static_cast<ptrdiff_t>(turn % all.size()));
+        dialing->Connect(std::move(all));
       });
 }
 

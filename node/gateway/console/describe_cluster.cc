@@ -4,10 +4,12 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
 #include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/health/risks.h"
 #include "partition/model/codec.h"
@@ -34,6 +36,7 @@ struct Survey {
   std::optional<api::RegionResult> regions;
   std::map<uint32_t, api::StatusResult> statuses;
   std::map<uint32_t, api::HotResult> loads;
+  std::set<uint32_t> foreign;  // A node of another cluster answers at their addresses.
   int unanswered = 0;
 };
 
@@ -131,17 +134,10 @@ void WriteLatencies(const api::HotResult& load, JsonWriter& json) {
 }
 
 void WriteNode(const api::Node& node, Survey& survey, JsonWriter& json) {
-  // A node that has lost its disk may have made a new cluster, in which it has the same id.
-  const std::string& cluster = survey.statuses[node.id()].cluster_id();
-  const bool foreign = !cluster.empty() && cluster != survey.map.cluster_id();
-  if (foreign) {
-    survey.statuses.erase(node.id());
-    survey.loads.erase(node.id());
-  }
   KeepGroupsOfMap(survey.map, *survey.statuses[node.id()].mutable_replicas());
   KeepGroupsOfMap(survey.map, *survey.loads[node.id()].mutable_groups());
   json.BeginObject().Name("id").Number(node.id()).Name("address").String(node.client_address());
-  json.Name("foreign").Bool(foreign);
+  json.Name("foreign").Bool(survey.foreign.contains(node.id()));
   json.Name("answers").Bool(survey.statuses[node.id()].node() == node.id());
   WriteStatus(survey.statuses[node.id()], json);
   WriteCounts(survey.loads[node.id()], json);
@@ -205,8 +201,7 @@ void WriteRegions(const Survey& survey, JsonWriter& json) {
 void WriteRisks(const Survey& survey, JsonWriter& json) {
   client::ClusterView view{.map = survey.map, .placement = survey.placement};
   for (const auto& [node, status] : survey.statuses) {
-    const bool ours = status.cluster_id().empty() || status.cluster_id() == survey.map.cluster_id();
-    if (ours && status.node() == node) view.nodes[node] = status;
+    if (status.node() == node) view.nodes[node] = status;
   }
   json.Name("unsettled").Bool(client::HasPassingRisks(view)).Name("warnings").BeginArray();
   for (const std::string& risk : client::RisksOf(view)) json.String(risk);
@@ -245,6 +240,9 @@ void AskInto(const std::shared_ptr<Survey>& survey, Core& core, const api::Reque
     if (answer.reply.has_region()) survey->regions = answer.reply.region();
     if (answer.reply.has_status()) survey->statuses[node] = answer.reply.status();
     if (answer.reply.has_hot()) survey->loads[node] = answer.reply.hot();
+    if (absl::StrContains(answer.reply.message(), client::internal::kForeignNode)) {
+      survey->foreign.insert(node);
+    }
     if (--survey->unanswered == 0) survey->end(Json(SurveyAsJson(*survey)));
   });
 }

@@ -56,6 +56,7 @@ void Stage::RenewHome() {
 }
 
 void Stage::AddClient(HostId host) {
+  clients.insert(host);
   home_->nemesis().AddClient(host);
   if (plan.Has("stretched"))
     world_->fabric().PutInPlace(host, PlaceOfZone(random_.Below(kStretchedRegions)));

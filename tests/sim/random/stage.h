@@ -6,6 +6,7 @@
 
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -41,6 +42,7 @@ class Stage {
   std::map<std::string, partition::Suspects>
       suspects;  // Likewise all machines' records of crashes.
 
+  std::set<HostId> clients;  // See AddClient.
   uint64_t round = 0;
   bool busy = false;                      // Workloads and faults may begin new work.
   bool disturbed = false;                 // A fault of this round has begun.
