@@ -135,27 +135,36 @@ class Fetched(Case):
         self.check_built()
 
 
+with_conda = unittest.skipUnless((CONDA / "installed").exists(), "conda-forge's toolchain is not installed")
+
+
+@effort.only_long
+@with_conda
 class Conda(Case):
     """The newest GCC, CMake, protobuf and asio."""
     cmake = CONDA / "bin/cmake"
 
-    @effort.only_long
+    def build_between(self, before, after):
+        self.configure(FETCHED, f"-DBEFORE={before}", f"-DAFTER={after}", f"-DCMAKE_PREFIX_PATH={CONDA}",
+                       f"-DCMAKE_C_COMPILER={CONDA}/bin/gcc", f"-DCMAKE_CXX_COMPILER={CONDA}/bin/g++")
+        self.compile()
+
+    def test_adapters_for_both_asios(self):
+        self.build_between("", "GTest")
+        for name in ("asio", "boost_asio"):
+            run(self.build / f"{name}_tests")
+
     def test_alone_and_beside_grpc_and_protobuf_in_both_orders(self):
-        if not self.cmake.exists():
-            self.skipTest("conda-forge's toolchain is not installed")
-        for before, after in (("", ""), ("gRPC", ""), ("", "gRPC"), ("", "Protobuf"), ("Protobuf", "")):
+        for before, after in (("", ""), ("", "Protobuf"), ("gRPC", ""), ("", "gRPC"), ("Protobuf", "")):
             with self.subTest(before=before, after=after):
-                self.configure(FETCHED, f"-DBEFORE={before}", f"-DAFTER={after}", f"-DCMAKE_PREFIX_PATH={CONDA}",
-                               f"-DCMAKE_C_COMPILER={CONDA}/bin/gcc", f"-DCMAKE_CXX_COMPILER={CONDA}/bin/g++")
-                self.compile()
+                self.build_between(before, after)
                 self.check_built()
 
 
+@effort.only_long
+@with_conda
 class NewerAsio(Case):
-    @effort.only_long
     def test_beside_the_installed_library(self):
-        if not (CONDA / "include/asio").exists():
-            self.skipTest("conda-forge's toolchain is not installed")
         run(CMAKE, "--install", BUILD, "--component", "dev", "--prefix", self.here / "prefix")
         (self.here / "prefix/include/asio").symlink_to(CONDA / "include/asio")
         self.configure(f"-DCMAKE_PREFIX_PATH={self.here}/prefix")
