@@ -107,10 +107,7 @@ installation.")
 # The name has the version, so programs that were linked with different releases can be installed together.
 set(CPACK_DEBIAN_LIBRARY_PACKAGE_NAME libfastpath${PROJECT_VERSION})
 set(CPACK_DEBIAN_LIBRARY_PACKAGE_SECTION libs)
-set(library ${CMAKE_CURRENT_BINARY_DIR}/library)
-file(CONFIGURE OUTPUT ${library}/triggers CONTENT "activate-noawait ldconfig\n")
-set(CPACK_DEBIAN_LIBRARY_PACKAGE_CONTROL_EXTRA ${library}/triggers)
-set(CPACK_DEBIAN_PACKAGE_GENERATE_SHLIBS ON)
+set(CPACK_DEBIAN_PACKAGE_GENERATE_SHLIBS ON) # The package then runs ldconfig, too.
 set(CPACK_COMPONENT_LIBRARY_DESCRIPTION
     "replicated key-value store: the shared libraries
 The C++ client, and the repository over PostgreSQL and Fastpath.")
