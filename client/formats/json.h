@@ -9,13 +9,15 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "client/formats/json_problem.h"
 #include "partition/model/json.h"
+#include "partition/model/json_problem.h"
 #include "partition/model/value.h"
 
 namespace fastpath::client::formats {
 
 using model::Dialect;
+using model::FindJsonProblem;
+using model::JsonProblem;
 using model::JsonWriter;
 using model::Lossy;
 

@@ -21,6 +21,7 @@
 #include "absl/strings/str_cat.h"
 #include "partition/model/check.h"
 #include "partition/model/encoded.h"
+#include "partition/model/unstorable.h"
 
 namespace fastpath::model {
 namespace {
@@ -97,7 +98,9 @@ class Validator {
     if (!TakeValue(in, type, body)) return Wrong(at, "an unknown type or cut-off value", place);
     switch (type) {
       case Type::kString:
-        return IsUtf8(body) ? absl::OkStatus() : Wrong(at, "a string that is not UTF-8", place);
+        if (IsUtf8(body)) return absl::OkStatus();
+        if (body == kUnstorableNumber) return Wrong(at, kUnstorableReason, place);
+        return Wrong(at, "a string that is not UTF-8", place);
       case Type::kNumber: {
         const absl::StatusOr<Number> number = Number::TakeOrdered(body);
         if (!number.ok()) return Wrong(at, number.status().message(), place);

@@ -1,9 +1,10 @@
 #include "partition/model/json.h"
 
 #include <cstdio>
-#include <cstring>
 
 #include "absl/strings/escaping.h"
+#include "partition/model/json_escapes.h"
+#include "partition/model/unstorable.h"
 
 namespace fastpath::model {
 namespace {
@@ -19,29 +20,6 @@ void AppendEscaped(std::string& out, char c) {
   char escaped[8];
   std::snprintf(escaped, sizeof(escaped), "\\u%04x", static_cast<unsigned>(c));
   out += escaped;
-}
-
-bool NeedsEscape(unsigned char c) { return c < 0x20 || c == '"' || c == '\\'; }
-
-// The same for any of eight bytes at once.
-bool AnyNeedsEscape(uint64_t eight) {
-  constexpr uint64_t kEach = 0x0101010101010101;
-  const auto below = [](uint64_t bytes, uint64_t limit) {
-    return (bytes - kEach * limit) & ~bytes;
-  };
-  const uint64_t found =
-      below(eight, 0x20) | below(eight ^ kEach * '"', 1) | below(eight ^ kEach * '\\', 1);
-  return (found & kEach * 0x80) != 0;
-}
-
-size_t BytesWithoutEscape(std::string_view text) {
-  size_t at = 0;
-  for (uint64_t eight = 0; text.size() - at >= sizeof eight; at += sizeof eight) {
-    std::memcpy(&eight, text.data() + at, sizeof eight);
-    if (AnyNeedsEscape(eight)) break;
-  }
-  while (at < text.size() && !NeedsEscape(text[at])) ++at;
-  return at;
 }
 
 // Most texts need no escape, so they are copied in one piece.
@@ -164,7 +142,7 @@ void JsonWriter::Strings(const std::vector<std::string>& strings, bool binary) {
 void JsonWriter::Plain(const model::Value& value) {
   switch (value.type()) {
     case Type::kString:
-      String(value.text());
+      IsUnstorableNumber(value) ? Raw("null") : String(value.text());
       return;
     case Type::kNumber:
       Raw(value.number().ToString());

@@ -1,31 +1,31 @@
-#include "client/formats/json_problem.h"
+#include "partition/model/json_problem.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "partition/model/encoded.h"
+#include "partition/model/json_escapes.h"
 
-namespace fastpath::client::formats {
+namespace fastpath::model {
 namespace {
 
-constexpr int kDepthLimit = 1000;  // The parser's limit; items have a lower one.
 constexpr size_t kQuotedProblemBytes = 40;
 
-bool IsSpace(char c) { return c == ' ' || c == '\t' || c == '\r' || c == '\n'; }
-bool IsDigit(char c) { return c >= '0' && c <= '9'; }
-bool IsWordCharacter(char c) {
-  return IsDigit(c) || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '_' || c == '-' ||
-         c == '+' || c == '.' || c == '$';
+bool IsJsonSpace(char c) { return c == ' ' || c == '\t' || c == '\r' || c == '\n'; }
+bool IsJsonDigit(char c) { return c >= '0' && c <= '9'; }
+bool IsInJsonWord(char c) {
+  return IsJsonDigit(c) || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '_' ||
+         c == '-' || c == '+' || c == '.' || c == '$';
 }
 
 // Recursive descent that ends at the first problem.
-class Checker {
+class JsonChecker {
  public:
-  explicit Checker(std::string_view text) : text_(text) {}
+  JsonChecker(std::string_view text, int depth_limit) : text_(text), depth_limit_(depth_limit) {}
 
   std::optional<JsonProblem> Run() {
-    if (!model::IsUtf8(text_)) return NotUtf8();
+    if (!IsUtf8(text_)) return NotUtf8();
     if (Value(0)) {
       SkipSpace();
       if (at_ < text_.size()) Fail(absl::StrCat(Here(), " follows the value"));
@@ -46,7 +46,7 @@ class Checker {
       const size_t middle = low + (high - low) / 2;
       size_t cut = middle;
       while (cut > low && (static_cast<unsigned char>(text_[cut]) & 0xc0) == 0x80) --cut;
-      if (cut > low && model::IsUtf8(text_.substr(low, cut - low))) {
+      if (cut > low && IsUtf8(text_.substr(low, cut - low))) {
         low = cut;
       } else {
         high = middle;
@@ -56,13 +56,13 @@ class Checker {
   }
 
   void SkipSpace() {
-    while (at_ < text_.size() && IsSpace(text_[at_])) ++at_;
+    while (at_ < text_.size() && IsJsonSpace(text_[at_])) ++at_;
   }
   char Next() const { return at_ < text_.size() ? text_[at_] : '\0'; }
   bool Ended() const { return at_ >= text_.size(); }
   std::string_view Word() const {
     size_t end = at_;
-    while (end < text_.size() && IsWordCharacter(text_[end])) ++end;
+    while (end < text_.size() && IsInJsonWord(text_[end])) ++end;
     return text_.substr(at_, end - at_);
   }
   // Describes the text at this position, for a message.
@@ -96,7 +96,7 @@ class Checker {
   bool Value(int depth) {
     SkipSpace();
     if (Ended()) return Fail("it ends where a value is expected");
-    if (depth > kDepthLimit) return Fail("nested too deeply");
+    if (depth > depth_limit_) return Fail("nested too deeply");
     const char c = Next();
     if (c == '{') return Object(depth);
     if (c == '[') return List(depth);
@@ -108,7 +108,7 @@ class Checker {
       at_ += word.size();
       return true;
     }
-    return IsDigit(c) || c == '-' || c == '+' || c == '.' ? Number(word) : NoValue(word);
+    return IsJsonDigit(c) || c == '-' || c == '+' || c == '.' ? Number(word) : NoValue(word);
   }
 
   bool NoValue(std::string_view word) {
@@ -133,7 +133,7 @@ class Checker {
     size_t i = word[0] == '-' ? 1 : 0;
     const auto digits = [&] {
       const size_t begin = i;
-      while (i < word.size() && IsDigit(word[i])) ++i;
+      while (i < word.size() && IsJsonDigit(word[i])) ++i;
       return i - begin;
     };
     if (word[0] == '+') return wrong("a plus sign is not allowed");
@@ -157,14 +157,16 @@ class Checker {
 
   bool Text() {
     const size_t begin = at_++;
-    while (!Ended() && Next() != '"') {
+    while (true) {
+      at_ += BytesWithoutEscape(text_.substr(at_));
+      if (Ended() || Next() == '"') break;
       const unsigned char c = static_cast<unsigned char>(Next());
       if (c == '\n' || c == '\r') {
         at_ = begin;
         return Fail("the text that begins here has no closing quote on its line");
       }
       if (c < 0x20) return Fail("a control character in a text: it is written \\t or \\u00..");
-      if (c == '\\' && !Escape()) return false;
+      if (!Escape()) return false;
       ++at_;
     }
     if (Ended()) {
@@ -260,12 +262,26 @@ class Checker {
   }
 
   std::string_view text_;
+  int depth_limit_;
   size_t at_ = 0;
   std::optional<JsonProblem> problem_;
 };
 
 }  // namespace
 
-std::optional<JsonProblem> FindJsonProblem(std::string_view text) { return Checker(text).Run(); }
+std::optional<JsonProblem> FindJsonProblem(std::string_view text, int depth_limit) {
+  return JsonChecker(text, depth_limit).Run();
+}
 
-}  // namespace fastpath::client::formats
+std::string DescribeJsonProblem(const JsonProblem& problem, std::string_view text) {
+  const std::string_view before = text.substr(0, problem.at);
+  std::string where = "the end";
+  if (text.substr(0, text.find_last_not_of(" \t\r\n") + 1).find('\n') != std::string::npos) {
+    where = absl::StrCat("line ", std::count(before.begin(), before.end(), '\n') + 1);
+  } else if (problem.at < text.size()) {
+    where = absl::StrCat("byte ", problem.at + 1);
+  }
+  return absl::StrCat("JSON: ", problem.what, " at ", where);
+}
+
+}  // namespace fastpath::model
