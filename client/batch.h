@@ -31,14 +31,12 @@ class WriteBatch {
   };
   using Write = std::variant<PutItem, Key>;
 
-  WriteBatch& Put(std::string table, Item item) {
-    writes_.push_back(PutItem{std::move(table), std::move(item)});
-    return *this;
+  WriteBatch& Put(std::string table, Item item);
+  template <internal::fields::Struct T>
+  WriteBatch& Put(std::string table, const T& object) {
+    return Put(std::move(table), internal::fields::WriteStruct(object));
   }
-  WriteBatch& Delete(Key key) {
-    writes_.push_back(std::move(key));
-    return *this;
-  }
+  WriteBatch& Delete(Key key);
   const std::vector<Write>& writes() const { return writes_; }
 
  private:

@@ -38,6 +38,7 @@
 #include "client/stream.h"
 #include "client/trace.h"
 #include "client/transaction.h"
+#include "client/typed_read.h"
 #include "client/witness.h"
 #include "partition/api.pb.h"
 
@@ -163,6 +164,22 @@ class Client {
   // --- items
   Operation<WriteAnswer> Put(std::string table, const Item& item, PutOptions options = {});
   Operation<GetAnswer> Get(const Key& key, GetOptions options = {});
+  // The same for a struct with FASTPATH_FIELDS (client/fields.h).
+  template <internal::fields::Struct T>
+  Operation<WriteAnswer> Put(std::string table, const T& object, PutOptions options = {}) {
+    return Put(std::move(table), internal::fields::WriteStruct(object), std::move(options));
+  }
+  // Empty: there is no such item. INVALID: the item is no T, and the message names the attribute.
+  template <class T>
+  Operation<std::optional<T>> Get(const Key& key, GetOptions options = {}) {
+    return Get(key, std::move(options)).Map([](const auto& got) -> Result<std::optional<T>> {
+      if (!got.ok()) return got.failure();
+      if (!got->item) return std::optional<T>();
+      Result<T> object = got->item->template As<T>();
+      if (!object.ok()) return object.failure();
+      return std::optional<T>(std::move(*object));
+    });
+  }
   Operation<WriteAnswer> Update(const Key& key, const client::Update& update,
                                 UpdateOptions options = {});
   Operation<WriteAnswer> Delete(const Key& key, DeleteOptions options = {});
@@ -196,6 +213,10 @@ class Client {
   // throughput and tuning of `table`. The last two are its budget if `enforce` is set
   // (cluster/BUDGETS.md). Ends when every group knows the table.
   Operation<api::Table> CreateTable(api::Table table, CallOptions options = {});
+  // Creates the table (client/table.h) if it is missing, and ends when it can be used. Many
+  // programs may do so at once. An existing table is never changed, and needs no right to manage
+  // it. INVALID: it has other keys, or lacks the TTL attribute, the stream or an index of `table`.
+  Operation<api::Table> EnsureTable(api::Table table, CallOptions options = {});
   // Returns the table as it last was.
   Operation<api::Table> DeleteTable(std::string name, CallOptions options = {});
   Operation<api::Table> DescribeTable(std::string name, CallOptions options = {});

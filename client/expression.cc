@@ -4,8 +4,10 @@
 #include <charconv>
 
 #include "absl/strings/str_cat.h"
+#include "partition/expression/path.h"
 #include "partition/model/codec.h"
 #include "partition/model/encoded.h"
+#include "partition/model/unstorable.h"
 
 namespace fastpath::client {
 namespace {
@@ -39,6 +41,27 @@ absl::Status CheckDepth(const api::SetValue& tree) {
 absl::Status BadPath(std::string_view text, std::string_view why, size_t at) {
   return absl::InvalidArgumentError(
       absl::StrCat("path \"", std::string(text), "\": ", std::string(why), " at byte ", at));
+}
+
+bool HasUnstorableNumber(const Value& value) {
+  if (value.is(model::Type::kList))
+    return std::any_of(value.list().begin(), value.list().end(), HasUnstorableNumber);
+  if (!value.is(model::Type::kMap)) return model::IsUnstorableNumber(value);
+  return std::any_of(value.map().begin(), value.map().end(),
+                     [](const Item::Entry& entry) { return HasUnstorableNumber(entry.second); });
+}
+
+// A server would refuse such a number too, but without naming the attribute.
+absl::Status CheckNumbers(const Literal& literal) {
+  if (!HasUnstorableNumber(literal.value())) return absl::OkStatus();
+  return absl::InvalidArgumentError(model::kUnstorableReason);
+}
+
+absl::Status StatusOfAction(const Path& path, const absl::Status& value) {
+  if (!path.status().ok()) return path.status();
+  if (value.message() != model::kUnstorableReason) return value;
+  return absl::InvalidArgumentError(
+      absl::StrCat(value.message(), " for the path ", expression::PathText(path.proto())));
 }
 
 api::SetValue::Binary* BinaryOf(api::SetValue& value, char op) {
@@ -122,7 +145,7 @@ Condition operator!(Condition a) {
 Operand Operand::FromLiteral(const Literal& literal) {
   api::Operand operand;
   model::EncodeValue(*operand.mutable_value(), literal.value());
-  return Operand(std::move(operand), absl::OkStatus());
+  return Operand(std::move(operand), CheckNumbers(literal));
 }
 
 Condition Operand::Compare(api::Comparator op, const Operand& a, const Operand& b) {
@@ -247,7 +270,7 @@ Update& Update::Set(const Path& path, const SetExpression& value) {
   api::SetAction& action = *proto_.add_set();
   *action.mutable_path() = path.proto();
   *action.mutable_value() = value.proto();
-  status_ = FirstOf(status_, FirstOf(path.status(), value.status()));
+  status_ = FirstOf(status_, StatusOfAction(path, value.status()));
   status_ = FirstOf(status_, CheckDepth(value.proto()));
   return *this;
 }
@@ -262,7 +285,7 @@ Update& Update::Add(const Path& path, const Literal& value) {
   api::ValueAction& action = *proto_.add_add();
   *action.mutable_path() = path.proto();
   model::EncodeValue(*action.mutable_value(), value.value());
-  status_ = FirstOf(status_, path.status());
+  status_ = FirstOf(status_, StatusOfAction(path, CheckNumbers(value)));
   return *this;
 }
 
@@ -270,7 +293,7 @@ Update& Update::Delete(const Path& path, const Literal& value) {
   api::ValueAction& action = *proto_.add_delete_();
   *action.mutable_path() = path.proto();
   model::EncodeValue(*action.mutable_value(), value.value());
-  status_ = FirstOf(status_, path.status());
+  status_ = FirstOf(status_, StatusOfAction(path, CheckNumbers(value)));
   return *this;
 }
 

@@ -4,6 +4,7 @@
 #include <cstdlib>
 
 #include "partition/model/codec.h"
+#include "partition/model/unstorable.h"
 
 namespace fastpath::client {
 namespace {
@@ -16,11 +17,18 @@ namespace {
 
 model::AttributeMap ToMap(std::initializer_list<Attribute> attributes) {
   model::AttributeMap map;
-  for (const Attribute& attribute : attributes) map.Set(attribute.name, attribute.value.value());
+  for (const Attribute& attribute : attributes) {
+    if (!attribute.absent()) map.Set(attribute.name, attribute.value.value());
+  }
   return map;
 }
 
 }  // namespace
+
+// In the header, these two would instantiate Value's moves in every source that includes it.
+Literal::Literal(Value value) : value_(std::move(value)) {}
+Attribute::Attribute(std::string name, Literal value)
+    : name(std::move(name)), value(std::move(value)) {}
 
 Value Literal::Unsigned(uint64_t number) { return Decimal(std::to_string(number)).value(); }
 
@@ -47,6 +55,7 @@ Literal StringSet(std::initializer_list<std::string> members) {
 Literal NumberSet(std::initializer_list<Literal> members) {
   std::vector<model::Number> numbers;
   for (const Literal& member : members) {
+    if (model::IsUnstorableNumber(member.value())) return member;
     if (!member.value().is(model::Type::kNumber)) {
       Abort("a number set holds numbers, not", model::TypeName(member.value().type()));
     }

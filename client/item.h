@@ -4,8 +4,8 @@
 //             {"tags", StringSet({"red", "blue"})}, {"size", Map({{"w", 2}, {"h", 3}})}})
 //   Key("books", "a1")        Key("log", "device-7", 1700000000)
 //
-// To parse input, use model::Number and the codec: they return errors. Value types;
-// thread-safe as values are.
+// client/values.h converts more types. To parse input, use model::Number and client/json.h: they
+// return errors. Value types; thread-safe as values are.
 #pragma once
 
 #include <concepts>
@@ -17,6 +17,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/fields.h"
 #include "partition/api.pb.h"
 #include "partition/model/value.h"
 
@@ -28,7 +29,7 @@ using model::Value;
 // Anything that converts to one value of an item.
 class Literal {
  public:
-  Literal(Value value) : value_(std::move(value)) {}                            // NOLINT: implicit
+  Literal(Value value);                                                         // NOLINT: implicit
   Literal(model::Number number) : value_(Value::Num(number)) {}                 // NOLINT
   Literal(const char* text) : value_(Value::String(text)) {}                    // NOLINT
   Literal(std::string text) : value_(Value::String(std::move(text))) {}         // NOLINT
@@ -39,14 +40,19 @@ class Literal {
   template <std::integral I>
   requires(!std::same_as<I, bool> && !std::same_as<I, char>) Literal(I number)
       : value_(FromInteger(number)) {}  // NOLINT
-  // Binary floating point has no exact decimal form: use Decimal("0.1").
+  // Binary floating point has no exact decimal form: use Decimal("0.1"), or Double(x).
   template <std::floating_point F>
   Literal(F) = delete;
+  // Whole seconds since the Unix epoch. Items, conditions and updates convert by themselves.
+  template <internal::fields::TimePoint T>
+  explicit Literal(T time) : value_(internal::fields::Write(time)) {}
 
   const Value& value() const& { return value_; }
   Value&& value() && { return std::move(value_); }
 
  private:
+  friend struct Attribute;
+
   template <class I>
   static Value FromInteger(I number) {
     if constexpr (sizeof(I) == 8 && std::unsigned_integral<I>) return Unsigned(number);
@@ -55,6 +61,7 @@ class Literal {
   static Value Unsigned(uint64_t number);
 
   Value value_;
+  bool absent_ = false;
 };
 
 // A number of up to 38 digits, for constants of the program. Aborts with a message if the
@@ -64,7 +71,17 @@ Literal Binary(std::string bytes);
 
 // Has a constructor for the same reason as the options of client.h.
 struct Attribute {
-  Attribute(std::string name, Literal value) : name(std::move(name)), value(std::move(value)) {}
+  Attribute(std::string name, Literal value);
+  // Literal has no such constructor, because that would change the meaning of expressions like
+  // std::vector<Literal>{literals}.
+  template <internal::fields::NoLiteral T>
+  requires(!std::is_convertible_v<T, Literal>) Attribute(std::string attribute, const T& from)
+      : name(std::move(attribute)), value(internal::fields::Write(from)) {
+    value.absent_ = internal::fields::MayBeAbsent<T> && value.value_.is(model::Type::kNull);
+  }
+  // It was made of an empty optional or set, so MakeItem and Map leave it out.
+  bool absent() const { return value.absent_; }
+
   std::string name;
   Literal value;
 };

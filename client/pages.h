@@ -1,4 +1,4 @@
-// Reads a query or a scan page by page, to its end.
+// Reads a query or a scan page by page, to its end. client/items.h reads item by item.
 //
 //   Pages pages(client, "log", ScanOptions().Limit(100));
 //   while (!pages.done()) {
@@ -23,34 +23,14 @@ namespace fastpath::client {
 
 class Pages {
  public:
-  Pages(Client& client, std::string table, Literal partition, QueryOptions options)
-      : Pages([&client, table = std::move(table), partition = std::move(partition),
-               options = std::move(options)](std::optional<Key> after) mutable {
-          if (after) options.StartAfter(std::move(after));
-          return client.Query(table, partition, options);
-        }) {}
-  Pages(Client& client, std::string table, ScanOptions options)
-      : Pages([&client, table = std::move(table),
-               options = std::move(options)](std::optional<Key> after) mutable {
-          if (after) options.StartAfter(std::move(after));
-          return client.Scan(table, options);
-        }) {}
+  Pages(Client& client, std::string table, Literal partition, QueryOptions options);
+  Pages(Client& client, std::string table, ScanOptions options);
 
   bool done() const { return state_->done; }
   // The position of Next(). A program may store it, and continue later with StartAfter.
   const std::optional<Key>& last_key() const { return state_->last_key; }
 
-  Operation<Page> Next() {
-    return Operation<Page>([page = ask_(state_->last_key), state = state_](auto callback) mutable {
-      std::move(page).Then([state, callback = std::move(callback)](Result<Page> result) mutable {
-        if (result.ok()) {
-          state->last_key = result->last_key;
-          state->done = !result->last_key;
-        }
-        callback(std::move(result));
-      });
-    });
-  }
+  Operation<Page> Next();
 
  private:
   struct State {
@@ -58,10 +38,10 @@ class Pages {
     bool done = false;
   };
   using Ask = std::function<Operation<Page>(std::optional<Key> after)>;
-  explicit Pages(Ask ask) : ask_(std::move(ask)) {}
+  explicit Pages(Ask ask);
 
   Ask ask_;
-  std::shared_ptr<State> state_ = std::make_shared<State>();
+  std::shared_ptr<State> state_;
 };
 
 }  // namespace fastpath::client

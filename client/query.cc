@@ -47,4 +47,25 @@ SortCondition operator>=(const SortKey&, const Literal& value) {
   return SortCondition(std::move(proto));
 }
 
+// In the header, these would instantiate templates in every source that includes it.
+QueryOptions& QueryOptions::SortPrefix(std::vector<Literal> values) {
+  return sort_prefix = std::move(values), *this;
+}
+
+QueryOptions& QueryOptions::Projection(std::vector<Path> paths) {
+  return projection = std::move(paths), *this;
+}
+
+QueryOptions& QueryOptions::StartAfter(std::optional<Key> key) {
+  return start_after = std::move(key), *this;
+}
+
+ScanOptions& ScanOptions::Projection(std::vector<Path> paths) {
+  return projection = std::move(paths), *this;
+}
+
+ScanOptions& ScanOptions::StartAfter(std::optional<Key> key) {
+  return start_after = std::move(key), *this;
+}
+
 }  // namespace fastpath::client

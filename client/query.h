@@ -81,15 +81,13 @@ struct QueryOptions {
   QueryOptions(SortCondition where) : sort(std::move(where)) {}  // NOLINT: implicit
   QueryOptions& Reverse(bool value = true) { return reverse = value, *this; }
   QueryOptions& Index(std::string name) { return index = std::move(name), *this; }
-  QueryOptions& SortPrefix(std::vector<Literal> values) {
-    return sort_prefix = std::move(values), *this;
-  }
+  QueryOptions& SortPrefix(std::vector<Literal> values);
   QueryOptions& WholeItems(bool value = true) { return whole_items = value, *this; }
   QueryOptions& Limit(uint32_t value) { return limit = value, *this; }
   QueryOptions& Filter(client::Condition value) { return filter = std::move(value), *this; }
-  QueryOptions& Projection(std::vector<Path> paths) { return projection = std::move(paths), *this; }
+  QueryOptions& Projection(std::vector<Path> paths);
   QueryOptions& CountOnly(bool value = true) { return count_only = value, *this; }
-  QueryOptions& StartAfter(std::optional<Key> key) { return start_after = std::move(key), *this; }
+  QueryOptions& StartAfter(std::optional<Key> key);
   QueryOptions& Eventual(bool value = true) { return eventual = value, *this; }
   QueryOptions& Fresh(bool value = true) { return fresh = value, *this; }
   QueryOptions& ReturnCapacity(bool value = true) { return return_capacity = value, *this; }
@@ -126,9 +124,9 @@ struct ScanOptions {
   ScanOptions& WholeItems(bool value = true) { return whole_items = value, *this; }
   ScanOptions& Limit(uint32_t value) { return limit = value, *this; }
   ScanOptions& Filter(client::Condition value) { return filter = std::move(value), *this; }
-  ScanOptions& Projection(std::vector<Path> paths) { return projection = std::move(paths), *this; }
+  ScanOptions& Projection(std::vector<Path> paths);
   ScanOptions& CountOnly(bool value = true) { return count_only = value, *this; }
-  ScanOptions& StartAfter(std::optional<Key> key) { return start_after = std::move(key), *this; }
+  ScanOptions& StartAfter(std::optional<Key> key);
   ScanOptions& Eventual(bool value = true) { return eventual = value, *this; }
   ScanOptions& Fresh(bool value = true) { return fresh = value, *this; }
   ScanOptions& ReturnCapacity(bool value = true) { return return_capacity = value, *this; }

@@ -1,5 +1,5 @@
 // The outcome of an operation: ok, refused (certainly no effect) or unknown (it may have
-// taken effect, or still may). The client never guesses, and throws no exceptions. Value type.
+// taken effect, or still may). The client never guesses, and only value() throws. Value type.
 #pragma once
 
 #include <optional>
@@ -50,6 +50,12 @@ struct Failure {
   std::optional<api::NotFresh> not_fresh;
 };
 
+namespace internal {
+Failure InvalidData(std::string message);
+std::string FailureText(const Failure& failure);
+[[noreturn]] void ThrowFailure(const Failure& failure);
+}  // namespace internal
+
 template <class T>
 class [[nodiscard]] Result {
  public:
@@ -64,6 +70,13 @@ class [[nodiscard]] Result {
   const std::string& message() const { return failure_.message; }  // Empty if ok.
   const Failure& failure() const { return failure_; }
 
+  // Returns the answer, or throws an exception that is both a Failure and a std::runtime_error. A
+  // program without exceptions aborts with the message.
+  T& value() & { return Check(), *value_; }
+  const T& value() const& { return Check(), *value_; }
+  // No reference, so that a loop over a temporary's answer is safe.
+  T value() && { return Check(), *std::move(value_); }
+
   // These require ok(). Otherwise the behaviour is undefined, as with std::optional.
   T& operator*() { return *value_; }
   const T& operator*() const { return *value_; }
@@ -71,6 +84,10 @@ class [[nodiscard]] Result {
   const T* operator->() const { return &*value_; }
 
  private:
+  void Check() const {
+    if (!ok()) internal::ThrowFailure(failure_);
+  }
+
   std::optional<T> value_;
   Failure failure_;
 };

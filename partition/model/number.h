@@ -11,6 +11,10 @@
 
 namespace fastpath::model {
 
+// Gives clients a stored value as a client::Result<T>. client/typed_read.h defines it.
+template <class T>
+struct TypedRead;
+
 class Number {
  public:
   Number() = default;  // Zero.
@@ -33,6 +37,11 @@ class Number {
 
   // The integral part; false if it does not fit.
   bool ToInt64(int64_t& out) const;
+  // As Value::As.
+  template <class T>
+  auto As() const {
+    return TypedRead<T>::Of(*this);
+  }
 
   std::strong_ordering operator<=>(const Number& other) const;
   bool operator==(const Number& other) const = default;
@@ -41,7 +50,7 @@ class Number {
   // value = (negative ? -1 : 1) * digits * 10^exponent; canonical: digits has
   // no trailing zero and is below 10^38; zero is {false, 0, 0}.
   bool negative_ = false;
-  unsigned __int128 digits_ = 0;
+  __extension__ unsigned __int128 digits_ = 0;
   int16_t exponent_ = 0;
 };
 

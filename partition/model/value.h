@@ -30,6 +30,8 @@ enum class Type : uint8_t {
 std::string_view TypeName(Type type);  // "S", "N", "B", "BOOL", "NULL", "M", "L", "SS", "NS", "BS"
 
 class Value;
+template <class T>
+struct TypedRead;
 
 // Attributes by name, sorted by name's bytes, names unique.
 class AttributeMap {
@@ -40,6 +42,16 @@ class AttributeMap {
   explicit AttributeMap(std::vector<Entry> entries);
   const Value* Find(std::string_view name) const;
   Value* Find(std::string_view name);
+  // For clients: the attribute of this name, or else at this path ("a.b[3]"), as a Result<T>.
+  template <class T>
+  auto Get(std::string_view path) const {
+    return TypedRead<T>::Of(*this, path);
+  }
+  // For clients: the whole item as a Result of a struct or a map.
+  template <class T>
+  auto As() const {
+    return TypedRead<T>::Of(*this);
+  }
   // Inserts or replaces. Appending is cheap; inserting moves all later entries.
   void Set(std::string name, Value value);
   void Reserve(size_t entries);
@@ -78,6 +90,11 @@ class Value {
 
   Type type() const { return type_; }
   bool is(Type type) const { return type_ == type; }
+  // For clients: the value as a Result<T>, which fails if the value does not fit.
+  template <class T>
+  auto As() const {
+    return TypedRead<T>::Of(*this);
+  }
   // Each requires the matching type.
   const std::string& text() const;  // S and B.
   const Number& number() const;
