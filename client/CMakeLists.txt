@@ -25,6 +25,11 @@ endif()
 set(FASTPATH_COLD "client/(monitoring|process|usage)/" "client/cli/([a-z_]*[.]cc|backup/|cluster/|keys/|mirror/|import/import[.]cc)"
                   "client/hybrid/(commands|modes|setup)/")
 
+# The C++ lines of the top README.md.
+add_executable(tour example/tour.cc)
+target_link_libraries(tour PRIVATE fastpath::client)
+fastpath_above_model(tour)
+
 # The readers of JSON and CSV.
 find_package(simdjson REQUIRED)
 find_package(ZLIB REQUIRED)

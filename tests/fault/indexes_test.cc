@@ -126,13 +126,10 @@ TEST_F(IndexesTest, TheSingleTableExampleFindsOrdersBothWays) {
   ASSERT_TRUE(PlaceOrder(*shop, "bob", "2", {"lamp"}));
   ASSERT_TRUE(PlaceOrder(*shop, "ada", "3", {"desk"}));
   EXPECT_FALSE(PlaceOrder(*shop, "ada", "1", {"sofa"}));
-  const auto all = [](client::Pages pages, const std::string& attribute) {
+  const auto all = [](client::ItemRange<> items, const std::string& attribute) {
     std::vector<std::string> values;
-    while (!pages.done()) {
-      const auto page = pages.Next().Wait();
-      if (!page.ok()) return std::vector{page.message()};
-      for (const client::Item& item : page->items) values.push_back(item.Find(attribute)->text());
-    }
+    for (const auto& item : items)
+      values.push_back(item.value().Get<std::string>(attribute).value());
     return values;
   };
   EXPECT_THAT(all(UserWithOrders(*shop, "ada"), "sk"),

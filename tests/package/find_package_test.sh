@@ -91,6 +91,6 @@ port=$(free_ports)
 "$root/cluster/up" --nodes 1 --data "$data" --base-port "$port" --bin "$bin" >"$work/up.log" ||
   fail "$(cat "$work/up.log")"
 expect_said 'sold a book' "$work/outside/build/outside" "127.0.0.1:$port"
-expect_said 'visit 1' "$work/outside/build/first" "127.0.0.1:$port"
-expect_said 'visit 2' "$work/fetching/build/first" "127.0.0.1:$port"
+expect_said 'visit 1' env FASTPATH_ENDPOINTS="127.0.0.1:$port" "$work/outside/build/first"
+expect_said 'visit 2' env FASTPATH_ENDPOINTS="127.0.0.1:$port" "$work/fetching/build/first"
 expect_said '"stock": 2' "$bin/fastpath" --endpoints "127.0.0.1:$port" item get books --key '"a1"'

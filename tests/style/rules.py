@@ -42,6 +42,7 @@ LIBRARIES = {
     "zlib": ("zlib.h",),
     "curl": ("curl/",),
     "expat": ("expat.h",),
+    "fastpath": ("fastpath/",),  # The client's headers, as other programs include them.
     "httplib": ("httplib.h",),
     "libpq": ("libpq-fe.h",),
     "instructions": ("nmmintrin.h", "immintrin.h"),
@@ -75,6 +76,7 @@ ROOMS = {
     "client/primitives": dict(rooms=("client", "client/internal", "pure"), libraries=("absl", "protobuf", "posix")),
     "client/streams": dict(rooms=("client", "client/internal", "client/primitives", "pure"),
                            libraries=("absl", "protobuf")),
+    "client/example": dict(rooms=(), libraries=("fastpath",)),
     "client/formats": dict(rooms=("pure",), libraries=("absl", "protobuf", "simdjson", "zlib", "posix")),
     "client/aws": dict(rooms=("client/formats", "pure"), libraries=("absl", "curl", "expat", "posix")),
     "client/mirror": dict(rooms=("client/aws", "client/formats", "pure"), libraries=("absl", "posix")),
@@ -172,7 +174,7 @@ GENERATED = {"partition/command.pb.h": ("partition/api.pb.h",),
              "fastpath/repository.h": ("client/pages.h", "client/hybrid/repository/repository.h"),
              "walkthrough_example.h": ("client/client.h",),
              "subscription_example.h": ("client/streams/subscription.h",),
-             "single_table_example.h": ("client/pages.h",)}
+             "single_table_example.h": ("fastpath/client.h",)}
 
 # (reason, pattern in code without comments and strings, rooms where it is banned)
 _LOGIC = ("raft", "pure", "partition", "node", "node/gateway", "client/internal")
