@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "client/items.h"
 #include "single_table_example.h"  // The lines of client/README.md.
 #include "tests/fault/cluster.h"
 

@@ -12,6 +12,9 @@
 #include <set>
 
 #include "absl/container/flat_hash_set.h"
+#include "client/json.h"
+#include "client/print.h"
+#include "client/values.h"
 
 namespace converting {
 namespace {

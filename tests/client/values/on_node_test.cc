@@ -12,6 +12,8 @@
 #include <ranges>
 #include <vector>
 
+#include "client/items.h"
+#include "client/table.h"
 #include "client/task.h"
 
 namespace on_node {
