@@ -131,6 +131,11 @@ class DynamoDb final : public HttpService {
   void Serve(const gateway::HttpRequest& request, Done done) override {
     gateway_.Serve(request, std::move(done));
   }
+  std::optional<gateway::HttpResponse> ServeBundle(const gateway::HttpRequest& request,
+                                                   const gateway::Bundle& calls,
+                                                   gateway::BundledCallDone done) override {
+    return gateway_.ServeBundle(request, calls, std::move(done));
+  }
   void Stop() override { gateway_.Stop(); }
 
  private:

@@ -55,10 +55,15 @@ const Operation* OperationOf(const HttpRequest& request) {
   return target == nullptr ? nullptr : FindOperation(*target);
 }
 
-Error UnknownTarget(const HttpRequest& request) {
+Error UnknownTarget(std::string_view target) {
   Error unknown = UnknownOperation();
-  unknown.message = WhyUnknown(HeaderText(request.headers, "x-amz-target"));
+  unknown.message = WhyUnknown(target);
   return unknown;
+}
+
+void CopyForParser(std::string_view body, std::string& content) {
+  content.reserve(body.size() + simdjson::SIMDJSON_PADDING);  // Or the parser copies it.
+  content = body;
 }
 
 // Sets `content` to the body with its Content-Encoding undone, or returns a refusal.
@@ -73,8 +78,7 @@ std::optional<HttpResponse> ReadContent(const HttpRequest& request, Compression&
     ++codings;
   }
   if (codings == 0 || request.body.empty()) {
-    content.reserve(request.body.size() + simdjson::SIMDJSON_PADDING);  // Or the parser copies it.
-    content = request.body;
+    CopyForParser(request.body, content);
     return std::nullopt;
   }
   using Inflated = Compression::Inflated;
@@ -85,6 +89,12 @@ std::optional<HttpResponse> ReadContent(const HttpRequest& request, Compression&
   if (inflated == Inflated::kBroken) return HttpError(400, "broken Content-Encoding");
   if (inflated == Inflated::kUnknownCoding) return HttpError(415, "unknown content coding");
   return std::nullopt;
+}
+
+Gateway::Done ShorteningNumbers(Slicer* slicer, Gateway::Done done) {
+  return [slicer, done = std::move(done)](HttpResponse response) mutable {
+    AnswerWithShortNumbers(slicer, std::move(response), std::move(done));
+  };
 }
 
 Gateway::Done InRegion(const std::string& region, Gateway::Done done) {
@@ -139,7 +149,10 @@ struct Gateway::Impl {
   void Serve(const HttpRequest& request, Done done);
   std::optional<Error> ReplaceArns(std::string& content, dom::parser& own, dom::element& parameters,
                                    Done& done);
-  void ServeVerified(const HttpRequest& request, Caller&& caller, Done done);
+  std::optional<HttpResponse> ServeBundle(const HttpRequest& request, const Bundle& calls,
+                                          BundledCallDone done);
+  void NoteArrival(const HttpRequest& request, Sender& sender) const;
+  void Begin(const SdkCall& call, const std::shared_ptr<Begun>& kept, Done done);
   dom::parser& ParserFor(const std::string& content, dom::parser& own) {
     return content.size() <= kSharedParserBytes ? parser : own;
   }
@@ -147,7 +160,7 @@ struct Gateway::Impl {
            Done done);
   void BeginAgain(const std::shared_ptr<const Begun>& begun, std::set<std::string> tables,
                   Done done);
-  void Identify(const HttpRequest& request, Sender& sender) const;
+  void Identify(const SdkCall& call, Sender& sender) const;
   void LookLater();
   void Look();
   void FollowKeys();
@@ -185,11 +198,7 @@ void Gateway::Impl::Serve(const HttpRequest& request, Done done) {
     return done(setup_calls.Serve(request, clock->Wall()));
   }
   if (auto refusal = RefuseOtherService(request)) return done(*std::move(refusal));
-  if (NeedsShortNumbers(request)) {
-    done = [slicer = slicer, done = std::move(done)](HttpResponse response) mutable {
-      AnswerWithShortNumbers(slicer, std::move(response), std::move(done));
-    };
-  }
+  if (NeedsShortNumbers(request)) done = ShorteningNumbers(slicer, std::move(done));
   if (request.method != "POST") {
     Error unknown = UnknownOperation();
     unknown.message = "DynamoDB's API takes POST requests only.";
@@ -197,51 +206,76 @@ void Gateway::Impl::Serve(const HttpRequest& request, Done done) {
     return done(Render(unknown));
   }
   FollowKeys();
+  const SdkCall call = SdkCallOf(request);
   auto verified = verifier.Verify(request, clock->Wall());
   if (const Error* error = std::get_if<Error>(&verified)) {
-    return done(Render(OperationOf(request) == nullptr ? UnknownTarget(request) : *error));
+    return done(Render(OperationOf(request) == nullptr ? UnknownTarget(call.target) : *error));
   }
-  ServeVerified(request, std::get<Caller>(std::move(verified)), std::move(done));
-}
-
-// Only here is the body decompressed and parsed, which can cost a thousand times its bytes.
-void Gateway::Impl::ServeVerified(const HttpRequest& request, Caller&& caller, Done done) {
-  const auto kept = std::make_shared<Begun>();
-  Begun& begun = *kept;
-  if (auto refusal = ReadContent(request, compression, begun.content)) {
+  const auto begun = std::make_shared<Begun>();
+  begun->sender.caller = std::get<Caller>(std::move(verified));
+  NoteArrival(request, begun->sender);
+  // Only now is the body decompressed and parsed, which can cost a thousand times its bytes.
+  if (auto refusal = ReadContent(request, compression, begun->content)) {
     return done(*std::move(refusal));
   }
+  Begin(call, begun, std::move(done));
+}
+
+std::optional<HttpResponse> Gateway::Impl::ServeBundle(const HttpRequest& request,
+                                                       const Bundle& calls, BundledCallDone done) {
+  FollowKeys();
+  auto verified = verifier.Verify(request, clock->Wall());
+  if (const Error* error = std::get_if<Error>(&verified)) return Render(*error);
+  Sender sender{.caller = std::get<Caller>(std::move(verified))};
+  NoteArrival(request, sender);  // Once: after a pause between two calls, the second is not new.
+  const bool short_numbers = NeedsShortNumbers(request);
+  const auto common = std::make_shared<BundledCallDone>(std::move(done));
+  for (size_t place = 0; place < calls.size(); ++place) {
+    Done end = [common, place](HttpResponse&& response) { (*common)(place, std::move(response)); };
+    if (short_numbers) end = ShorteningNumbers(slicer, std::move(end));
+    const auto begun = std::make_shared<Begun>();
+    begun->sender = sender;
+    CopyForParser(calls[place].body, begun->content);
+    Begin(calls[place], begun, std::move(end));
+  }
+  return std::nullopt;
+}
+
+// Records where and when a request arrived. The nodes refuse writes that have waited out a pause.
+void Gateway::Impl::NoteArrival(const HttpRequest& request, Sender& sender) const {
+  sender.host = HeaderText(request.headers, "host");
+  sender.caller.forwarded.set_boot(boot);
+  sender.caller.forwarded.set_arrived_us(static_cast<uint64_t>(clock->Monotonic()));
+}
+
+// The path of every call, alone or in a bundle. `kept` has its content and its verified sender.
+void Gateway::Impl::Begin(const SdkCall& call, const std::shared_ptr<Begun>& kept, Done done) {
+  Begun& begun = *kept;
   dom::parser own;
   dom::element parameters;
   if (ParserFor(begun.content, own).parse(begun.content).get(parameters) != simdjson::SUCCESS ||
       !parameters.is_object()) {
     return done(Render(SerializationError("The request's body is not a JSON object")));
   }
-  begun.operation = OperationOf(request);
-  if (begun.operation == nullptr) return done(Render(UnknownTarget(request)));
-  begun.sender.caller = std::move(caller);
+  begun.operation = FindOperation(call.target);
+  if (begun.operation == nullptr) return done(Render(UnknownTarget(call.target)));
   if (const auto why = WhyDenied(begun.sender.caller.permit, begun.operation->name); !why.empty()) {
     return done(Render(AccessDenied(why)));
   }
   if (auto error = ReplaceArns(begun.content, own, parameters, done)) return done(Render(*error));
   if (auto error = Check(parameters, begun.operation->shape())) return done(Render(*error));
-  Identify(request, begun.sender);
+  Identify(call, begun.sender);
   done = InRegion(begun.sender.caller.region, std::move(done));
-  if (const std::string* host = FindHeader(request.headers, "host")) begun.sender.host = *host;
-  const std::string trace = TraceOf(request);
-  const Core::Tracing tracing(core, trace);
+  const Core::Tracing tracing(core, call.trace);
   core.CatchUp();
   Run(kept, parameters, false, std::move(done));
 }
 
-// Tells the nodes which call this is, which of its tries, and when it arrived.
-void Gateway::Impl::Identify(const HttpRequest& request, Sender& sender) const {
+// Tells the nodes which call this is, and which of its tries.
+void Gateway::Impl::Identify(const SdkCall& call, Sender& sender) const {
   api::Caller& forwarded = sender.caller.forwarded;
-  forwarded.set_boot(boot);
-  forwarded.set_arrived_us(static_cast<uint64_t>(clock->Monotonic()));
-  sender.identity = IdentityOf(request, sender.caller);
-  const std::optional<int> earlier =
-      sender.identity.empty() ? std::nullopt : EarlierTriesOf(request);
+  sender.identity = IdentityOf(call, sender.caller.access_key);
+  const std::optional<int> earlier = sender.identity.empty() ? std::nullopt : call.earlier_tries;
   sender.earlier_tries = earlier.value_or(0);
   forwarded.set_earlier_tries(static_cast<uint32_t>(sender.earlier_tries));
   if (earlier != 0) return;
@@ -349,6 +383,11 @@ Gateway::~Gateway() = default;
 
 void Gateway::Serve(const HttpRequest& request, Done done) {
   impl_->Serve(request, std::move(done));
+}
+
+std::optional<HttpResponse> Gateway::ServeBundle(const HttpRequest& request, const Bundle& calls,
+                                                 BundledCallDone done) {
+  return impl_->ServeBundle(request, calls, std::move(done));
 }
 
 void Gateway::Stop() { impl_->core.Stop(); }

@@ -17,6 +17,7 @@
 #include "client/internal/ports.h"
 #include "client/internal/shared_state.h"
 #include "client/options.h"
+#include "node/gateway/http/bundle.h"
 #include "node/gateway/http/http.h"
 #include "node/gateway/http/signature.h"
 
@@ -66,6 +67,10 @@ class Gateway {
 
   // `request` is read during the call only. `done` runs once, in this call or later.
   void Serve(const HttpRequest& request, Done done);
+  // Likewise for the `calls` of a request that is a bundle: `done` runs once for each. If it
+  // returns a refusal instead, no call has started.
+  std::optional<HttpResponse> ServeBundle(const HttpRequest& request, const Bundle& calls,
+                                          BundledCallDone done);
   // Ends all calls with errors that may be retried. Refuses everything from then on.
   void Stop();
 

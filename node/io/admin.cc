@@ -597,6 +597,11 @@ void AddGateway(const GatewayCounters& gateway, Families& out) {
   out.Counter("gateway_malformed_total", "Connections ended for malformed HTTP.",
               gateway.malformed);
   out.Counter("gateway_requests_total", "HTTP requests.", gateway.requests);
+  out.Counter("gateway_bundles_total", "HTTP requests that were served as bundles.",
+              gateway.bundles);
+  out.Counter("gateway_bundled_calls_total", "Calls in those bundles.", gateway.bundled_calls);
+  out.Counter("gateway_invalid_bundles_total", "Bundles that were malformed or too large.",
+              gateway.invalid_bundles);
   out.Counter("gateway_in_bytes_total", "Received from HTTP clients.", gateway.bytes_in);
   out.Counter("gateway_out_bytes_total", "Sent to HTTP clients.", gateway.bytes_out);
 }

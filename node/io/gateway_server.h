@@ -13,12 +13,14 @@
 #include <atomic>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "client/internal/ports.h"
+#include "node/gateway/http/bundle.h"
 #include "node/gateway/http/parser.h"
 #include "node/gateway/http/slicer.h"
 #include "node/io/port_tls.h"
@@ -32,6 +34,11 @@ class HttpService {
   virtual ~HttpService() = default;
   // `request` is read during the call only. `done` runs once, in this call or later.
   virtual void Serve(const gateway::HttpRequest& request, Done done) = 0;
+  // Likewise for a bundle. Either `done` runs once for each of the `calls`, or it returns a
+  // refusal.
+  virtual std::optional<gateway::HttpResponse> ServeBundle(const gateway::HttpRequest& request,
+                                                           const gateway::Bundle& calls,
+                                                           gateway::BundledCallDone done) = 0;
   // Answers what is under way at once.
   virtual void Stop() = 0;
 };
@@ -44,6 +51,9 @@ struct GatewayCounters {
   std::atomic<uint64_t> cut_off{0};    // For silence, slowness or too much held.
   std::atomic<uint64_t> malformed{0};  // Ended for what is no HTTP.
   std::atomic<uint64_t> requests{0};
+  std::atomic<uint64_t> bundles{0};  // Those whose calls were started.
+  std::atomic<uint64_t> bundled_calls{0};
+  std::atomic<uint64_t> invalid_bundles{0};
   std::atomic<uint64_t> bytes_in{0};
   std::atomic<uint64_t> bytes_out{0};
 };
@@ -66,6 +76,7 @@ struct GatewayServerOptions {
   int64_t stalled = 30'000'000;  // A client that reads none of its answers.
   int64_t linger = 2'000'000;    // How long input of a refused client is still read.
   int64_t drain = 3'000'000;     // At shutdown, for requests under way.
+  int64_t gather = 2'000;        // How long the answers of a bundle's calls wait for each other.
   int64_t sweep = 500'000;       // How often timeouts are checked.
   // Asks whether the node is healthy. Any thread may ask; the answer may come from any, or never.
   std::function<void(std::function<void(bool)> answer)> health;

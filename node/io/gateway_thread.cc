@@ -11,9 +11,11 @@
 #include <chrono>
 #include <thread>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "client/internal/io/ports.h"
+#include "node/gateway/http/bundle.h"
 #include "node/gateway/http/own_answers.h"
 #include "node/gateway/http/stream.h"
 #include "node/io/resources.h"
@@ -152,6 +154,7 @@ class GatewayThread::Core::Connection : public std::enable_shared_from_this<Conn
     if (stream_.finished() && !lingering_) Close();
   }
 
+  void ServeBundle(HttpStream::Incoming incoming);
   void WaitReadable();
   void Receive();
   void ServeReceived();
@@ -180,6 +183,9 @@ class GatewayThread::Core::Connection : public std::enable_shared_from_this<Conn
     Close();
   }
 
+  void AnswerCall(uint64_t number, size_t call, HttpResponse&& response);
+  void AddLine(uint64_t number, size_t call, uint32_t crc32, HttpResponse&& response);
+  void StopGatheringLater();
   void Answered();
   bool EncodeStep();
   void Take(size_t bytes);
@@ -202,6 +208,7 @@ class GatewayThread::Core::Connection : public std::enable_shared_from_this<Conn
   int64_t idle_since_ = 0;
   int64_t stalled_since_ = 0;  // 0: it reads its answers.
   int64_t linger_until_ = 0;
+  client::internal::TimerId gathering_ = 0;  // 0: no bundle gathers its lines.
   bool dirty_ = false;
   bool encoding_ = false;  // It has a job in the slicer.
   bool reading_ = false;
@@ -213,6 +220,62 @@ class GatewayThread::Core::Connection : public std::enable_shared_from_this<Conn
   bool malformed_ = false;
   bool closed_ = false;
 };
+
+void GatewayThread::Core::Connection::ServeBundle(HttpStream::Incoming incoming) {
+  const uint64_t number = incoming.number;
+  const auto parsed = gateway::ParseBundle(*incoming.request);
+  if (const auto* error = std::get_if<gateway::Error>(&parsed)) {
+    Add(core_->counters.invalid_bundles, 1);
+    return Answer(number, gateway::Render(*error));
+  }
+  const auto& calls = std::get<gateway::Bundle>(parsed);
+  stream_.BeginBundle(calls.size());
+  auto refusal = core_->service->ServeBundle(
+      *incoming.request, calls,
+      [self = shared_from_this(), number](size_t call, HttpResponse&& response) {
+        self->AnswerCall(number, call, std::move(response));
+      });
+  if (refusal) return Answer(number, *std::move(refusal));
+  Add(core_->counters.bundles, 1);
+  Add(core_->counters.bundled_calls, calls.size());
+  if (stream_.answering()) StopGatheringLater();
+}
+
+// A bundle that is pipelined behind another shares its timer, and so gathers for a shorter time.
+void GatewayThread::Core::Connection::StopGatheringLater() {
+  if (gathering_ != 0) return;
+  const int64_t until = core_->clock.Monotonic() + core_->options.gather;
+  gathering_ = core_->executor.At(until, [self = shared_from_this()] {
+    self->gathering_ = 0;
+    self->stream_.StopGathering();
+    self->MarkDirty();
+  });
+}
+
+void GatewayThread::Core::Connection::AnswerCall(uint64_t number, size_t call,
+                                                 HttpResponse&& response) {
+  if (closed_) return;
+  const size_t bytes = response.body.size();
+  if (bytes <= gateway::kUnslicedChecksumBytes) {
+    const uint32_t crc32 = gateway::Crc32(response.body);
+    return AddLine(number, call, crc32, std::move(response));
+  }
+  auto encoder = std::make_unique<gateway::BodyEncoder>(/*gzip=*/false);
+  core_->slicer.Add(bytes, [self = shared_from_this(), number, call, encoder = std::move(encoder),
+                            response = std::move(response)]() mutable {
+    if (self->closed_) return true;
+    if (!encoder->Step(response.body)) return false;
+    self->AddLine(number, call, encoder->crc32(), std::move(response));
+    return true;
+  });
+}
+
+void GatewayThread::Core::Connection::AddLine(uint64_t number, size_t call, uint32_t crc32,
+                                              HttpResponse&& response) {
+  if (!stream_.AnswerCall(number, call, crc32, std::move(response))) return Account();
+  if (!stream_.answering()) core_->executor.Cancel(std::exchange(gathering_, 0));
+  Answered();
+}
 
 void GatewayThread::Core::Connection::Answered() {
   Account();
@@ -311,7 +374,9 @@ void GatewayThread::Core::Connection::Account() {
 
 void GatewayThread::Core::Connection::Flush() {
   dirty_ = false;
-  if (closed_ || !Write()) return;
+  if (closed_) return;
+  stream_.ReleaseLines();
+  if (!Write()) return;
   Account();
   if (stream_.finished()) return Linger();
   if (stream_.unsent_bytes() > 0 && !writing_) return MarkDirty();
@@ -454,6 +519,7 @@ void GatewayThread::Core::Respond(const std::shared_ptr<Connection>& connection,
   if (service == nullptr) {
     return connection->Answer(number, gateway::HttpError(503, "the node is starting"));
   }
+  if (gateway::IsBundle(request)) return connection->ServeBundle(incoming);
   service->Serve(request, [connection, number](HttpResponse response) {
     connection->Answer(number, std::move(response));
   });

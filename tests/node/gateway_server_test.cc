@@ -15,6 +15,7 @@
 #include "node/io/operation_counters.h"
 #include "node/io/resources.h"
 #include "tests/node/loopback.h"
+#include "tests/support/bundles.h"
 
 namespace fastpath::node {
 namespace {
@@ -49,6 +50,16 @@ class Echo : public HttpService {
     } else {
       done({.body = "echo:" + request.body});
     }
+  }
+  std::optional<gateway::HttpResponse> ServeBundle(const gateway::HttpRequest&,
+                                                   const gateway::Bundle& calls,
+                                                   gateway::BundledCallDone done) override {
+    const auto common = std::make_shared<gateway::BundledCallDone>(std::move(done));
+    for (size_t place = 0; place < calls.size(); ++place) {
+      Serve({.body = std::string(calls[place].body)},
+            [common, place](gateway::HttpResponse answer) { (*common)(place, std::move(answer)); });
+    }
+    return std::nullopt;
   }
   void Stop() override {
     for (Done& done : held_) done({.status = 500, .body = "stopped"});
@@ -512,7 +523,7 @@ TEST_F(GatewayServerTest, LargeAnswersArriveWholeAndInOrder) {
 
 // "jobs" adds two jobs of a megabyte. Each ends 100 slices after `may_end`. Any other request is
 // answered with the slicer's backlog.
-class Slicing : public HttpService {
+class Slicing : public Echo {
  public:
   Slicing(gateway::Slicer* slicer, const std::atomic<bool>* may_end)
       : slicer_(slicer), may_end_(may_end) {}
@@ -551,8 +562,42 @@ TEST_F(GatewayServerTest, SmallCallsAreServedBetweenSlicesUnlessTheBacklogIsTooL
   }
 }
 
+TEST_F(GatewayServerTest, ASlowCallHoldsNoNeighbourAndIsAnsweredAtShutdown) {
+  Start({.drain = 10'000});
+  RawClient client(address_);
+  client.Send(bundles::RequestWith("Query - 1 - hold\nQuery - 1 - quick\n"));
+  ASSERT_TRUE(Hears(client, "echo:quick\n"));
+  server_->Shutdown([] {});
+  ASSERT_TRUE(Ends(client));
+  EXPECT_EQ(bundles::LinesOf(client.received()),
+            (std::vector<bundles::Line>{{1, 200, "echo:quick"}, {0, 500, "stopped"}}));
+  EXPECT_THAT(client.received(), EndsWith("\r\n0\r\n\r\n"));
+}
+
+TEST_F(GatewayServerTest, AWholeBundleDoesNotWaitAndItsLargeAnswerComesLast) {
+  Start({.gather = 3'600'000'000});
+  RawClient client(address_);
+  client.Send(bundles::RequestWith("Query - 1 - large\nQuery - 1 - small\n") + Post("large") +
+              bundles::RequestWith("Query - 1 - more\n") + Post("last", "Connection: close\r\n"));
+  ASSERT_TRUE(Ends(client));
+  EXPECT_EQ(
+      bundles::LinesOf(client.received()),
+      (std::vector<bundles::Line>{{1, 200, "echo:small"}, {0, 200, std::string(4u << 20, 'L')}}));
+  EXPECT_TRUE(client.received().ends_with("echo:last"));
+  EXPECT_EQ(counters().bundles, 2u);
+  EXPECT_EQ(counters().bundled_calls, 3u);
+}
+
+TEST_F(GatewayServerTest, TheWaitingLinesOfABundleCountAsHeld) {
+  Start({.held_bytes = 1u << 20});
+  RawClient client(address_);
+  client.Send(Post("hold") + bundles::RequestWith("Query - 1 - large\nQuery - 1 - hold\n"));
+  ASSERT_TRUE(Ends(client));
+  EXPECT_EQ(counters().cut_off, 1u);
+}
+
 TEST(OperationCounters, CallsAreCountedByOperationAndException) {
-  class Refusing : public HttpService {
+  class Refusing : public Echo {
    public:
     void Serve(const gateway::HttpRequest& request, Done done) override {
       if (request.body.empty()) return done({.body = "{}"});

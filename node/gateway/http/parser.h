@@ -22,7 +22,7 @@ struct HttpLimits {
   size_t headers = 100;
   size_t target_bytes = 8u << 10;
   size_t body_bytes = 16u << 20;        // As DynamoDB's.
-  size_t pipelined = 32;                // Requests of a connection that are not answered.
+  size_t pipelined = 32;                // Calls in a connection's unanswered requests.
   size_t compressed_from_bytes = 1024;  // Smaller answers are sent as they are.
 };
 

@@ -8,6 +8,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "node/gateway/http/views.h"
 #include "partition/model/key.h"
 
 namespace fastpath::node::gateway {
@@ -28,11 +29,6 @@ absl::string_view HeaderField(const HttpRequest& request, std::string_view heade
   return {};
 }
 
-bool IsTraceId(absl::string_view text) {
-  return text.find_first_not_of("0123456789abcdefABCDEF-") == absl::string_view::npos &&
-         text.find_first_not_of('0') != absl::string_view::npos;
-}
-
 // Returns the value of the first of these headers that is not empty.
 absl::string_view EitherHeader(const HttpRequest& request, std::string_view usual,
                                std::string_view older) {
@@ -41,23 +37,6 @@ absl::string_view EitherHeader(const HttpRequest& request, std::string_view usua
     if (value != nullptr && !value->empty()) return *value;
   }
   return {};
-}
-
-}  // namespace
-
-// The SDKs for PHP and Android begin their headers with "aws", the others with "amz".
-std::string IdentityOf(const HttpRequest& request, const Caller& caller) {
-  const absl::string_view invocation =
-      EitherHeader(request, "amz-sdk-invocation-id", "aws-sdk-invocation-id");
-  if (invocation.empty()) return "";
-  std::string identity;
-  for (uint64_t seed = 1; seed <= 2; ++seed) {
-    uint64_t hash = model::XxHash64(caller.access_key, seed);
-    hash = model::XxHash64({invocation.data(), invocation.size()}, hash);
-    hash = model::XxHash64(request.body, hash);
-    for (int byte = 0; byte < 8; ++byte) identity.push_back(static_cast<char>(hash >> (8 * byte)));
-  }
-  return identity;
 }
 
 std::optional<int> EarlierTriesOf(const HttpRequest& request) {
@@ -71,16 +50,46 @@ std::optional<int> EarlierTriesOf(const HttpRequest& request) {
   return std::clamp(tries, 0, kEarlierTriesLimit);
 }
 
-std::string TraceOf(const HttpRequest& request) {
+std::string_view TraceOf(const HttpRequest& request) {
   if (const std::string* parent = FindHeader(request.headers, "traceparent")) {
     // Version, trace id, parent id, flags.
     const std::vector<absl::string_view> parts = absl::StrSplit(*parent, absl::MaxSplits('-', 3));
-    if (parts.size() == 4 && parts[1].size() == kTraceIdDigits && IsTraceId(parts[1])) {
-      return std::string(parts[1]);
+    if (parts.size() == 4 && parts[1].size() == kTraceIdDigits && IsTraceId(Std(parts[1]))) {
+      return Std(parts[1]);
     }
   }
   const absl::string_view root = HeaderField(request, "x-amzn-trace-id", "Root=");
-  return root.size() <= kRootLimitBytes && IsTraceId(root) ? std::string(root) : "";
+  return root.size() <= kRootLimitBytes && IsTraceId(Std(root)) ? Std(root) : "";
+}
+
+}  // namespace
+
+// The SDKs for PHP and Android begin their headers with "aws", the others with "amz".
+SdkCall SdkCallOf(const HttpRequest& request) {
+  const absl::string_view invocation =
+      EitherHeader(request, "amz-sdk-invocation-id", "aws-sdk-invocation-id");
+  return {.target = HeaderText(request.headers, "x-amz-target"),
+          .invocation = Std(invocation),
+          .earlier_tries = invocation.empty() ? std::nullopt : EarlierTriesOf(request),
+          .trace = TraceOf(request),
+          .body = request.body};
+}
+
+std::string IdentityOf(const SdkCall& call, std::string_view access_key) {
+  if (call.invocation.empty()) return "";
+  std::string identity;
+  for (uint64_t seed = 1; seed <= 2; ++seed) {
+    uint64_t hash = model::XxHash64(access_key, seed);
+    hash = model::XxHash64(call.invocation, hash);
+    hash = model::XxHash64(call.body, hash);
+    for (int byte = 0; byte < 8; ++byte) identity.push_back(static_cast<char>(hash >> (8 * byte)));
+  }
+  return identity;
+}
+
+bool IsTraceId(std::string_view text) {
+  return text.find_first_not_of("0123456789abcdefABCDEF-") == std::string_view::npos &&
+         text.find_first_not_of('0') != std::string_view::npos;
 }
 
 }  // namespace fastpath::node::gateway

@@ -25,8 +25,6 @@ constexpr int64_t kMostExpirySeconds = 7 * 24 * 3600;
 constexpr size_t kCachedKeys = 1024;  // Past it the cache is emptied.
 constexpr size_t kUsualSignedHeaders = 16;
 
-std::string_view Std(absl::string_view text) { return {text.data(), text.size()}; }
-
 const std::string* FindParameter(const auth::Parameters& query, std::string_view name) {
   for (const auto& [known, value] : query) {
     if (known == name) return &value;

@@ -19,7 +19,7 @@ namespace {
 
 // Smaller bodies are copied behind their head; larger ones are sent where they lie.
 constexpr size_t kGatherBytes = 16u << 10;
-constexpr size_t kUnslicedChecksumBytes = 128u << 10;
+constexpr size_t kGatheredLinesBytes = 64u << 10;  // More are worth a system call of their own.
 constexpr size_t kUsualHeadBytes = 320;
 constexpr size_t kRequestIdLetters = 52;
 
@@ -95,7 +95,7 @@ HttpStream::Slot HttpStream::Open() const {
   Slot slot;
   slot.head = request_.method == "HEAD";
   slot.close = !parser_.keep_alive();
-  slot.keep_alive_said = parser_.http10();
+  slot.http10 = parser_.http10();
   slot.gzip = AcceptsGzip(FindHeader(request_.headers, "accept-encoding"));
   slot.cross_origin =
       environment_->cross_origin && FindHeader(request_.headers, "origin") != nullptr;
@@ -111,17 +111,53 @@ void HttpStream::AskToContinue() {
   if (request_.body.empty()) Send("HTTP/1.1 100 Continue\r\n\r\n");
 }
 
-void HttpStream::Answer(uint64_t number, HttpResponse response) {
+HttpStream::Slot& HttpStream::SlotOf(uint64_t number) {
   FASTPATH_CHECK(number >= first_slot_ && number - first_slot_ < slots_.size(), "no such request");
-  Slot& slot = slots_[number - first_slot_];
+  return slots_[number - first_slot_];
+}
+
+void HttpStream::Answer(uint64_t number, HttpResponse response) {
+  Slot& slot = SlotOf(number);
   FASTPATH_CHECK(!slot.answered, "answered twice");
+  if (slot.bundle != nullptr) {
+    FASTPATH_CHECK(slot.bundle->answered_calls == 0, "a bundle is refused after a call has run");
+    further_calls_ -= slot.bundle->calls - 1;
+    slot.bundle.reset();
+  }
   slot.answered = true;
   slot.response = std::move(response);
   SendAnswered();
 }
 
+void HttpStream::BeginBundle(size_t calls) {
+  FASTPATH_CHECK(calls > 0 && !slots_.empty() && !slots_.back().answered, "no bundle");
+  slots_.back().bundle = std::make_unique<BundleAnswer>(BundleAnswer{.calls = calls});
+  further_calls_ += calls - 1;
+  if (slots_.back().http10) Drain();  // Only the connection's end can end the answer.
+}
+
+bool HttpStream::AnswerCall(uint64_t number, size_t place, uint32_t crc32, HttpResponse response) {
+  BundleAnswer* bundle = SlotOf(number).bundle.get();
+  FASTPATH_CHECK(bundle != nullptr && bundle->answered_calls < bundle->calls, "no such call");
+  const auto id = NewRequestId(*environment_->random);
+  bundle->lines.Add(place, {id.data(), id.size()}, crc32, std::move(response));
+  const bool last = ++bundle->answered_calls == bundle->calls;
+  if (last || bundle->lines.bytes() > kGatheredLinesBytes) bundle->gathering = false;
+  if (!last) return !bundle->gathering;
+  SendAnswered();
+  return true;
+}
+
+void HttpStream::StopGathering() {
+  for (Slot& slot : slots_) {
+    if (slot.bundle != nullptr) slot.bundle->gathering = false;
+  }
+}
+
 void HttpStream::SendAnswered() {
-  while (encoder_ == nullptr && !slots_.empty() && slots_.front().answered) {
+  while (encoder_ == nullptr && !slots_.empty()) {
+    if (slots_.front().bundle != nullptr && SendFirstLines()) continue;
+    if (!slots_.front().answered) break;
     std::string& body = slots_.front().response.body;
     const bool gzip = Compresses(slots_.front());
     if (environment_->encodes_in_steps &&
@@ -176,18 +212,8 @@ void HttpStream::SendFirst(bool gzip, uint32_t crc32) {
                   "\r\nx-amzn-RequestId: ", absl::string_view(id.data(), id.size()),
                   "\r\nx-amz-crc32: ", crc32, "\r\nContent-Type: ", Absl(response.content_type),
                   "\r\nContent-Length: ", response.body.size(), "\r\n");
-  if (!environment_->date.empty()) absl::StrAppend(&head, "Date: ", environment_->date, "\r\n");
   if (gzip) head.append("Content-Encoding: gzip\r\n");
-  if (slot.cross_origin) AppendCrossOrigin(head);
-  for (const auto& [name, value] : response.headers) {
-    absl::StrAppend(&head, name, ": ", value, "\r\n");
-  }
-  if (slot.close) {
-    head.append("Connection: close\r\n");
-  } else if (slot.keep_alive_said) {
-    head.append("Connection: keep-alive\r\n");
-  }
-  head.append("\r\n");
+  EndHead(slot, head);
   if (slot.head) response.body.clear();
   if (response.body.size() < kGatherBytes) {
     head.append(response.body);
@@ -198,6 +224,48 @@ void HttpStream::SendFirst(bool gzip, uint32_t crc32) {
   }
   slots_.pop_front();
   ++first_slot_;
+}
+
+bool HttpStream::SendFirstLines() {
+  const Slot& slot = slots_.front();
+  BundleAnswer& bundle = *slot.bundle;
+  if (bundle.gathering || bundle.lines.bytes() == 0) return false;
+  const bool chunked = !slot.http10;
+  const bool last = bundle.answered_calls == bundle.calls;
+  std::string head;
+  if (!std::exchange(bundle.head_sent, true)) {
+    head.reserve(kUsualHeadBytes);
+    // Without the last header, nginx would hold early lines back.
+    head.append(
+        "HTTP/1.1 200 OK\r\nContent-Type: application/x-fastpath-bundle\r\n"
+        "X-Accel-Buffering: no\r\n");
+    if (chunked) head.append("Transfer-Encoding: chunked\r\n");
+    EndHead(slot, head);
+  }
+  if (chunked) absl::StrAppend(&head, absl::Hex(bundle.lines.bytes()), "\r\n");
+  Send(std::move(head));
+  std::vector<std::string> pieces = bundle.lines.Take();
+  if (chunked) pieces.back().append(last ? "\r\n0\r\n\r\n" : "\r\n");
+  for (std::string& piece : pieces) Send(std::move(piece));
+  if (!last) return false;
+  further_calls_ -= bundle.calls - 1;
+  slots_.pop_front();
+  ++first_slot_;
+  return true;
+}
+
+void HttpStream::EndHead(const Slot& slot, std::string& head) const {
+  if (!environment_->date.empty()) absl::StrAppend(&head, "Date: ", environment_->date, "\r\n");
+  if (slot.cross_origin) AppendCrossOrigin(head);
+  for (const auto& [name, value] : slot.response.headers) {
+    absl::StrAppend(&head, name, ": ", value, "\r\n");
+  }
+  if (slot.close) {
+    head.append("Connection: close\r\n");
+  } else if (slot.http10) {
+    head.append("Connection: keep-alive\r\n");
+  }
+  head.append("Fastpath-Bundles: 1\r\n\r\n");
 }
 
 void HttpStream::Send(std::string bytes) {
@@ -225,7 +293,9 @@ void HttpStream::Sent(size_t bytes) {
 
 size_t HttpStream::answer_bytes() const {
   size_t bytes = unsent_bytes_;
-  for (const Slot& slot : slots_) bytes += slot.response.body.size();
+  for (const Slot& slot : slots_) {
+    bytes += slot.bundle != nullptr ? slot.bundle->lines.bytes() : slot.response.body.size();
+  }
   return bytes;
 }
 

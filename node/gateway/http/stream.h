@@ -18,11 +18,15 @@
 #include <vector>
 
 #include "client/internal/ports.h"
+#include "node/gateway/http/bundle.h"
 #include "node/gateway/http/compression.h"
 #include "node/gateway/http/http.h"
 #include "node/gateway/http/parser.h"
 
 namespace fastpath::node::gateway {
+
+// The checksum of a larger body is taken in steps.
+inline constexpr size_t kUnslicedChecksumBytes = 128u << 10;
 
 // State shared by all streams of a thread.
 struct HttpEnvironment {
@@ -54,6 +58,18 @@ class HttpStream {
   // Requires such a body. True: it is now unsent, and the next one may wait.
   bool EncodeStep();
 
+  // The request that Next has just returned is a bundle of so many calls. It then gets either one
+  // Answer, which refuses it, or an AnswerCall for each place.
+  void BeginBundle(size_t calls);
+  // `crc32`: of the response's body. False: the line is gathered, and there is nothing new to send.
+  bool AnswerCall(uint64_t number, size_t place, uint32_t crc32, HttpResponse response);
+  // The lines of the bundles under way no longer wait for their neighbours.
+  void StopGathering();
+  // Makes one chunk of the lines that do not wait. Call it before Unsent.
+  void ReleaseLines() {
+    if (!slots_.empty() && slots_.front().bundle != nullptr) SendAnswered();
+  }
+
   // The connection takes no more requests: ends with this answer behind those that are
   // under way.
   void Refuse(int status, std::string_view why);
@@ -64,7 +80,9 @@ class HttpStream {
   void Unsent(std::vector<std::string_view>& pieces) const;
   void Sent(size_t bytes);
 
-  bool wants_input() const { return !over_ && slots_.size() < environment_->limits.pipelined; }
+  bool wants_input() const {
+    return !over_ && slots_.size() + further_calls_ < environment_->limits.pipelined;
+  }
   bool answering() const { return !slots_.empty(); }
   // A request has begun and is not whole; `begun` counts them.
   bool partial() const { return !over_ && (!in_.empty() || (!handed_out_ && parser_.begun())); }
@@ -77,24 +95,37 @@ class HttpStream {
   int refused() const { return refused_; }  // The status it ended with, or 0.
 
  private:
+  struct BundleAnswer {
+    size_t calls = 0;
+    size_t answered_calls = 0;
+    bool gathering = true;
+    bool head_sent = false;
+    BundleLines lines;
+  };
+
   // A request on its way to its answer.
   struct Slot {
     bool answered = false;
-    bool head = false;             // HEAD: no body.
-    bool close = false;            // The last of the connection.
-    bool keep_alive_said = false;  // HTTP/1.0 must be told.
+    bool head = false;    // HEAD: no body.
+    bool close = false;   // The last of the connection.
+    bool http10 = false;  // It must be told of keep-alive, and knows no chunks.
     bool gzip = false;
     bool cross_origin = false;
     HttpResponse response;
+    std::unique_ptr<BundleAnswer> bundle;  // If not null, `answered` and `response` are unused.
   };
 
   size_t Take(std::string_view bytes);
   Slot Open() const;
+  Slot& SlotOf(uint64_t number);
   void AskToContinue();
   void SendAnswered();
   bool Compresses(const Slot& slot) const;
   // Sends the first slot. Its body is encoded, and has this checksum.
   void SendFirst(bool gzip, uint32_t crc32);
+  // Sends the ready lines of the first slot, a bundle. True: they were its last, and it is removed.
+  bool SendFirstLines();
+  void EndHead(const Slot& slot, std::string& head) const;
   void Send(std::string bytes);
   void End() {
     over_ = true;
@@ -113,6 +144,7 @@ class HttpStream {
 
   std::deque<Slot> slots_;
   uint64_t first_slot_ = 0;               // Number of the first.
+  size_t further_calls_ = 0;              // Of the slots' bundles, besides the first of each.
   std::unique_ptr<BodyEncoder> encoder_;  // For the first slot's body, or null.
   std::deque<std::string> out_;
   size_t out_sent_ = 0;  // Of out_'s first.

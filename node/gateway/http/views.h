@@ -8,5 +8,6 @@
 namespace fastpath::node::gateway {
 
 inline absl::string_view Absl(std::string_view text) { return {text.data(), text.size()}; }
+inline std::string_view Std(absl::string_view text) { return {text.data(), text.size()}; }
 
 }  // namespace fastpath::node::gateway

@@ -11,12 +11,13 @@ from unittest import mock
 import boto3
 
 from harness import GatewayTest, client, cluster, effort, item, send, sign, support, unique, wait_for
+from test_bundles import line
 
 FROZEN_S = effort.amount(12, 180)  # A node notices pauses from 10 s on. Recorded answers last for up to 160 s.
 
 
 def try_of(operation, asked, node, invocation, attempt):
-    body = json.dumps(asked).encode()
+    body = asked if isinstance(asked, bytes) else json.dumps(asked).encode()
     return sign(operation, body, node, headers={"amz-sdk-invocation-id": invocation, "amz-sdk-request": f"attempt={attempt}"}), body
 
 
@@ -28,8 +29,9 @@ class Frozen(GatewayTest):
     def test_unread_calls_do_not_run_later(self):
         funded = dict(TableName=self.hash_table, Key=item(p=self.p), ConditionExpression="attribute_exists(p)")
         payment = dict(ClientRequestToken=unique(), TransactItems=[dict(Update=self.increment("paid")), dict(ConditionCheck=funded)])
+        old = dict(TableName=self.hash_table, Item=item(p=self.p, v="old"))
         calls = [("UpdateItem", self.increment("retried"), 200), ("TransactWriteItems", payment, 400),
-                 ("PutItem", dict(TableName=self.hash_table, Item=item(p=self.p, v="old")), None)]
+                 ("PutItem", old, None), ("FastpathBundle", line("PutItem", old, unique()) + line("UpdateItem", self.increment("paid")), None)]
         support.suspend(pid := cluster().pid("node1"))
         try:
             for operation, asked, retry_gets in calls:
