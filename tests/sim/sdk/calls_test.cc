@@ -15,7 +15,8 @@ class AbandonedCalls : public SdkTest {
       calls.push_back(NewIncrement(absl::StrCat("counter", i)));
       calls.push_back(SdkPayment(kTable, absl::StrCat("payment", i), "funds", ++invocations_));
     }
-    for (const SdkTry& call : calls) gateways_->Send(0, call);
+    for (int i = 0; i < 6; ++i) gateways_->Send(0, calls[i]);
+    gateways_->SendBundle(0, {calls.begin() + 6, calls.end()});
     if (ran >= 0) RunFor(ran);
     cluster().Freeze(0);
     const Micros frozen_at = Now();
@@ -63,6 +64,29 @@ TEST_F(AbandonedCalls, DoNotRunOnEitherPortOfALoneNode) {
   EXPECT_EQ(response->value().status, 503);
   EXPECT_EQ(Count("counter"), 0);
   EXPECT_FALSE(Must(AskMeta(RequestOf("cluster {}"))).cluster().paused());
+}
+
+using Bundles = SdkTest;
+
+TEST_F(Bundles, EachWriteCountsOnceWhereverTheAnswerIsCut) {
+  Begin(Roomy(1, 3), /*runs_repeated_ids=*/true);
+  std::map<size_t, int> cuts;  // By the number of lost answers.
+  size_t cut_bytes = 0;
+  for (; !cuts.contains(0); ++cut_bytes) {
+    ASSERT_LT(cut_bytes, 1000u);
+    const std::vector<SdkTry> calls = {NewIncrement("a"), NewIncrement("b")};
+    const auto responses = gateways_->SendBundle(cut_bytes % 3, calls, cut_bytes);
+    RunFor(kSecond / 20);
+    size_t lost = 0;
+    for (size_t i = 0; i < calls.size(); ++i) {
+      const bool heard = responses[i]->has_value();
+      lost += heard ? 0 : 1;
+      ASSERT_EQ(heard ? responses[i]->value().status : Call(i, calls[i], 2).status, 200);
+    }
+    ++cuts[lost];
+  }
+  EXPECT_EQ(cuts.size(), 3u);
+  for (const char* key : {"a", "b"}) EXPECT_EQ(Count(key), cut_bytes);
 }
 
 using Cancellations = SdkTest;

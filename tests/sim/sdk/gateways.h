@@ -8,6 +8,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "node/gateway/http/http.h"
 #include "tests/sim/sim_cluster.h"
@@ -39,6 +40,10 @@ class SimGateways {
 
   // A paused node reads the request when it wakes.
   Response Send(size_t node, const SdkTry& sent);
+  // Likewise in one bundle, with a response for each try. Only the first `cut_bytes` of the answer
+  // arrive. Requires tries that count their attempts.
+  std::vector<Response> SendBundle(size_t node, const std::vector<SdkTry>& tries,
+                                   size_t cut_bytes = SIZE_MAX);
 
  private:
   struct OfNode;
