@@ -75,7 +75,7 @@ endfunction()
 
 # fastpath_needs(suites... [PROGRAMS files...] [TARGETS targets...] [PACKAGES kinds...]): tells tests/run what to build
 # and install for these suites. PROGRAMS are files of bin/; a suite cannot see other ones. A kind is one of
-# cluster/packages.txt without its "test-", or one of install_from_conda_for in runner/needs.sh.
+# cluster/packages.txt without its "test-" or "long-", or one of install_from_conda_for in runner/needs.sh.
 # A suite gets the programs that its arguments and variables name. If they name bin/ itself, it gets fastpathd, fastpath
 # and the kind sdk.
 function(fastpath_needs)

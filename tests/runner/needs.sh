@@ -30,7 +30,7 @@ plan() {
 }
 
 # install_kinds KIND...: installs Debian's packages for these kinds of fastpath_needs.
-install_kinds() { (($# == 0)) || install_packages "${@/#/test-}"; }
+install_kinds() { (($# == 0)) || install_packages "${@/#/test-}" ${FASTPATH_LONG:+"${@/#/long-}"}; }
 
 # all_kinds: prints those that have packages of Debian.
 all_kinds() { awk '!/^#/ && sub(/^test-/, "", $2) { print $2 }' "$root/cluster/packages.txt" | sort -u; }

@@ -8,6 +8,8 @@ function(example_suite name file)
 endfunction()
 
 example_suite(hybrid_example example_test.py)
+example_suite(hybrid_example_go go_test.py)
+fastpath_needs(hybrid_example_go PACKAGES go)
 example_suite(hybrid_example_kills kills_test.py)
 example_suite(hybrid_example_alerts alerts_test.py)
 fastpath_needs(hybrid_example PACKAGES javascript browser)
