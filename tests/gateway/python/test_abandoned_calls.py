@@ -31,7 +31,8 @@ class Frozen(GatewayTest):
         payment = dict(ClientRequestToken=unique(), TransactItems=[dict(Update=self.increment("paid")), dict(ConditionCheck=funded)])
         old = dict(TableName=self.hash_table, Item=item(p=self.p, v="old"))
         calls = [("UpdateItem", self.increment("retried"), 200), ("TransactWriteItems", payment, 400),
-                 ("PutItem", old, None), ("FastpathBundle", line("PutItem", old, unique()) + line("UpdateItem", self.increment("paid")), None)]
+                 ("PutItem", old, None),
+                 ("FastpathBundle", line("PutItem", old, unique()) + line("UpdateItem", self.increment("paid")), None)]
         support.suspend(pid := cluster().pid("node1"))
         try:
             for operation, asked, retry_gets in calls:
