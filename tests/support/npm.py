@@ -8,16 +8,25 @@ import subprocess
 import sys
 import unittest
 
+DRIVER = pathlib.Path(__file__).resolve().parents[2] / "client/drivers/node"
+
 # Ubuntu's apt has no Chromium, only a script that installs a snap.
 needs_chromium = unittest.skipUnless(shutil.which("chromium"), "chromium is not on PATH")
 
 
 def install(source, folder):
-    """Installs the packages of `source`/package-lock.json into `folder`; the source tree stays as it is."""
+    """Installs the packages of `source`/package-lock.json into `folder`; the source tree stays as it is.
+
+    It also links the checkout's driver there, as the package fastpath-driver.
+    """
     folder.mkdir(parents=True, exist_ok=True)
     with open(folder / "lock", "wb") as lock:  # Suites that run side by side may share the folder.
         fcntl.flock(lock, fcntl.LOCK_EX)
         _install(source, folder)
+        link = folder / "node_modules/fastpath-driver"
+        if link.resolve() != DRIVER:
+            link.unlink(missing_ok=True)
+            link.symlink_to(DRIVER)
 
 
 def _install(source, folder):

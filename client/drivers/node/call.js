@@ -1,0 +1,97 @@
+// One accelerated call with its tries. A write counts once, because every try that may repeat it has the same access key,
+// invocation id and bytes, and starts while the cluster remembers the first.
+'use strict';
+
+const { randomUUID } = require('node:crypto');
+const { nowMs } = require('./clock');
+const { TooLate } = require('./errors');
+const { Try } = require('./wire/try');
+
+/** @import { Link, Route } from './sdk/link' */
+/** @import { Plan } from './sdk/plan' */
+/** @import { Json } from './sdk/values' */
+/** @import { Headers } from './wire/parser' */
+/** @import { Answer } from './wire/try' */
+
+const RETRY_WRITES_MS = 60_000; // The cluster keeps a write's answer for 70 s.
+const ABORTED = Symbol('aborted');
+
+class Call {
+  tries = 0;
+  /** It is finite for a write that was sent. */
+  retryUntilMs = Infinity;
+  /** @type {Headers | undefined} */
+  traceHeaders;
+  /** The latest one. @type {Answer | undefined} */
+  answer;
+  /** Whether a try of this write may have taken effect. */
+  #inDoubt = false;
+  /** @type {any} */
+  #lastError;
+  /** @type {Route | undefined} */
+  #route;
+
+  /** @param {Link} link @param {Plan} plan @param {Json} parameters In the wire's form. @param {boolean} writes @param {AbortSignal} [signal] */
+  constructor(link, plan, parameters, writes, signal) {
+    this.link = link;
+    this.plan = plan;
+    this.operation = plan.operation;
+    this.signal = signal;
+    // Copies of a process from one snapshot would share the cached randomness.
+    this.id = writes ? randomUUID({ disableEntropyCache: link.inLambda }) : undefined;
+    if (this.operation === 'TransactWriteItems') parameters.ClientRequestToken ??= this.id;
+    this.parameters = parameters;
+    this.body = JSON.stringify(parameters);
+  }
+
+  /** @param {Route} route @returns {Promise<Json>} */
+  async run(route) {
+    this.#route = route;
+    if (this.link.inLambda) this.traceHeaders = await this.link.withLambdaHeaders({ ...this.traceHeaders });
+    try {
+      return (await this.plan.withRetries(this)).output;
+    } catch (error) {
+      if (!(error instanceof TooLate)) throw error;
+      this.#lastError.$metadata = { ...this.#lastError.$metadata, ...Reflect.get(error, '$metadata'), attempts: this.tries };
+      throw this.#lastError;
+    }
+  }
+
+  /** The SDK's retry middleware calls it. */
+  async tryOnce() {
+    if (this.tries && !this.#inDoubt) this.#route = await this.link.refresh() ?? this.#route;
+    const { signal, link, plan } = this;
+    if (signal?.aborted) return link.aborted(signal);
+    const { signer, transport } = /** @type {Route} */ (this.#route);
+    this.tries += 1;
+    const current = new Try(this, signer, transport.network);
+    const abort = () => current.abandon(ABORTED);
+    signal?.addEventListener('abort', abort);
+    transport.send(current);
+    try {
+      this.answer = await current.outcome;
+      return { output: plan.decode(this.answer) ?? await plan.decodeBySdk(this.answer) };
+    } catch (error) {
+      if (signal && error === ABORTED) return link.aborted(signal);
+      if (error instanceof TooLate) this.tries -= 1;
+      else this.#noteFailure(error, current);
+      throw error;
+    } finally {
+      signal?.removeEventListener('abort', abort);
+    }
+  }
+
+  /** A try is being written to its socket. */
+  noteSent() {
+    if (this.id && this.retryUntilMs === Infinity) this.retryUntilMs = nowMs() + RETRY_WRITES_MS;
+  }
+
+  /** @param {any} error @param {Try} tried */
+  #noteFailure(error, tried) {
+    this.#lastError = error;
+    if (this.retryUntilMs < Infinity && !/^(?:ExpiredToken|InvalidSignature|UnrecognizedClient)/.test(error?.name)) this.#inDoubt = true;
+    if (error?.$response) this.link.noteRefusal(error, tried);
+  }
+}
+
+module.exports = { Call };

@@ -1,0 +1,70 @@
+// Lets the SDK build and sign one request, which is never sent. It shows the endpoint and the region, wherever they were
+// configured, and whether the driver's requests would say the same.
+'use strict';
+
+const { Signer } = require('../wire/signer');
+const { entriesOf, isKnown } = require('./hooks');
+
+/** @import { Key } from '../wire/signer' */
+/** @import { Json } from './values' */
+/** @typedef {{secure: boolean, hostname: string, port: number, host: string, path: string, region: string, userAgent: string}} Endpoint */
+
+const KNOWN_HEADERS = new Set([
+  'authorization', 'baggage', 'content-length', 'content-type', 'host', 'traceparent', 'tracestate', 'user-agent',
+  'x-amz-content-sha256', 'x-amz-date', 'x-amz-security-token', 'x-amz-target', 'x-amz-user-agent', 'x-amzn-trace-id',
+]);
+const AUTHORIZATION = /\/\d{8}\/([^/]+)\/dynamodb\/aws4_request, SignedHeaders=([^,]+),/;
+
+/** Returns the SDK's signed request. @param {Json} client @returns {Promise<Json>} */
+function rehearse({ config, middlewareStack }) {
+  const own = middlewareStack.clone();
+  for (const entry of entriesOf(own)) {
+    if (!isKnown(entry) || entry.name === 'loggerMiddleware') own.remove(entry.middleware);
+  }
+  // The signing middleware has its place after this one, which must not touch the retry strategy.
+  own.remove('retryMiddleware');
+  own.add((/** @type {unknown} */ next) => next, { name: 'retryMiddleware', step: 'finalizeRequest' });
+  // This command comes from the client's own copy of the SDK. A program may have several copies.
+  const command = new config.endpointDiscoveryCommandCtor({});
+  return new Promise((resolve, reject) => {
+    const keep = (/** @type {Json} */ { request }) => new Promise(() => resolve(request));
+    const stack = {
+      concat: (/** @type {Json} */ other) => ({
+        resolve: (/** @type {unknown} */ _, /** @type {Json} */ context) => own.concat(other).resolve(keep, context),
+      }),
+    };
+    command.resolveMiddleware(stack, config, {})(command).then(() => reject(new Error('its SDK made no request')), reject);
+  });
+}
+
+/** Throws the reason if the driver would write or sign this request differently. @param {Json} request @param {Key} key @returns {Endpoint} */
+function endpointOf(request, key) {
+  const headers = Object.fromEntries(Object.entries(request.headers).map(([name, value]) => [name.toLowerCase(), value]));
+  const unknown = Object.keys(headers).find((name) => !KNOWN_HEADERS.has(name));
+  if (unknown) throw new Error(`its requests have the header ${unknown}`);
+  if (headers['content-type'] !== 'application/x-amz-json-1.0' || !headers['x-amz-target']?.startsWith('DynamoDB_20120810.')) {
+    throw new Error("its protocol is not DynamoDB's JSON");
+  }
+  if (Object.keys(request.query ?? {}).length || request.username || !/^[\w/.~-]+$/.test(request.path)) {
+    throw new Error('its endpoint has a query, a user or an unusual path');
+  }
+  const [, region = '', names = ''] = AUTHORIZATION.exec(headers.authorization) ?? [];
+  const secure = request.protocol === 'https:';
+  const endpoint = {
+    secure,
+    hostname: request.hostname.replace(/^\[|\]$/g, ''),
+    port: Number(request.port) || (secure ? 443 : 80),
+    host: headers.host,
+    path: request.path,
+    region,
+    userAgent: (headers['user-agent'] ?? '').replace(/[^ -~]/g, '-'),
+  };
+  const lines = names.split(';').map((name) => `${name}:${headers[name]}\n`).join('');
+  const body = typeof request.body === 'string' ? request.body : new TextDecoder().decode(request.body);
+  if (new Signer(key, endpoint).authorization(headers['x-amz-date'] ?? '', names, lines, body) !== headers.authorization) {
+    throw new Error('it signs requests in its own way');
+  }
+  return endpoint;
+}
+
+module.exports = { endpointOf, rehearse };

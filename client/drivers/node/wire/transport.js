@@ -1,0 +1,132 @@
+// The queues and connections for one endpoint. The tries of one turn of the event loop share bundles.
+// The option maxPending limits the queues, and the agent's maxSockets the connections.
+'use strict';
+
+const { setImmediate } = require('node:timers'); // A test's fake timers replace the global one.
+const { nowMs } = require('../clock');
+const { errorOfCall } = require('../errors');
+const { Connection } = require('./connection');
+const { Exchange } = require('./exchange');
+
+/** @import { Network } from '../sdk/handler' */
+/** @import { Endpoint } from '../sdk/rehearsal' */
+/** @import { Try } from './try' */
+
+const BUNDLED = new Set(['GetItem', 'PutItem', 'UpdateItem', 'DeleteItem', 'Query', 'TransactGetItems', 'TransactWriteItems']);
+const MAX_BUNDLE_CALLS = 128;
+const MAX_BUNDLE_BYTES = 256 << 10;
+const MAX_BUNDLED_LENGTH = 16 << 10; // A longer request travels alone.
+const LINE_BYTES = 160; // At most, without the parameters.
+const REFUSED_MS = 60_000; // How long no bundles are sent after a refusal.
+
+/** Removes the first tries that fit one request. @param {Set<Try>} queue @param {number} most */
+function takeFrom(queue, most) {
+  /** @type {Try[]} */
+  const tries = [];
+  let bytes = 0;
+  for (const each of queue) {
+    bytes += LINE_BYTES + 3 * each.call.body.length; // UTF-8 has at most three bytes for a unit of UTF-16.
+    if (tries.length && (tries.length === most || bytes > MAX_BUNDLE_BYTES || each.signer !== tries[0].signer)) break;
+    tries.push(each);
+  }
+  if (tries.length === queue.size) queue.clear();
+  else for (const each of tries) queue.delete(each);
+  return tries;
+}
+
+class Transport {
+  // Reads travel apart from writes, since a gateway gathers answers and a write waits for the disk.
+  /** @type {Set<Try>} */ #reads = new Set();
+  /** @type {Set<Try>} */ #writes = new Set();
+  /** @type {Set<Try>} */ #singles = new Set();
+  #queues = [this.#writes, this.#reads, this.#singles];
+  #turn = 0;
+  /** @type {Connection[]} */
+  #idle = [];
+  #connections = 0;
+  #scheduled = false;
+  #announced = false;
+  #singlyUntilMs;
+
+  /** @param {Endpoint} endpoint @param {Network} network @param {boolean} bundles @param {() => number} clockOffsetMs */
+  constructor(endpoint, network, bundles, clockOffsetMs) {
+    this.network = network;
+    this.clockOffsetMs = clockOffsetMs;
+    this.requestStart = `POST ${endpoint.path} HTTP/1.1\r\nuser-agent:${endpoint.userAgent} fastpath-driver\r\n`;
+    this.#singlyUntilMs = bundles ? 0 : Infinity;
+  }
+
+  get bundles() {
+    return this.#announced && (!this.#singlyUntilMs || nowMs() > this.#singlyUntilMs);
+  }
+
+  /** @param {Try} each */
+  send(each) {
+    const { operation, body, id } = each.call;
+    if (!BUNDLED.has(operation) || body.length > MAX_BUNDLED_LENGTH) each.holder = this.#singles.add(each);
+    else each.holder = (id ? this.#writes : this.#reads).add(each);
+    this.#schedule();
+  }
+
+  /** Takes back the tries of a bundle that a server has refused. @param {Try[]} tries */
+  sendSingly(tries) {
+    this.#singlyUntilMs = nowMs() + REFUSED_MS;
+    for (const each of tries) each.holder = this.#singles.add(each);
+    this.#schedule();
+  }
+
+  /** An error without the header may be a proxy's, and says nothing. @param {number} status @param {string | undefined} versions */
+  noteAnnouncement(status, versions) {
+    if (versions || status === 200) this.#announced = /(?:^|,) *1 *(?:,|$)/.test(versions ?? '');
+  }
+
+  /** @param {Connection} connection */
+  freed(connection) {
+    this.#idle.push(connection);
+    this.#schedule();
+  }
+
+  /** @param {Connection} connection */
+  closed(connection) {
+    this.#connections -= 1;
+    this.#idle = this.#idle.filter((each) => each !== connection);
+    this.#schedule();
+  }
+
+  get #waiting() {
+    return this.#reads.size + this.#writes.size + this.#singles.size;
+  }
+
+  #schedule() {
+    if (this.#scheduled || !this.#waiting) return;
+    this.#scheduled = true;
+    setImmediate(this.#flush);
+  }
+
+  /** The queues take turns, so that none starves while connections are scarce. */
+  #flush = () => {
+    this.#scheduled = false;
+    while (this.#waiting && (this.#idle.length || this.#connections < this.network.maxConnections)) {
+      this.#turn = (this.#turn + 1) % this.#queues.length;
+      const queue = this.#queues[this.#turn];
+      if (!queue.size) continue;
+      const tries = takeFrom(queue, queue !== this.#singles && this.bundles ? MAX_BUNDLE_CALLS : 1);
+      try {
+        this.#connection().start(new Exchange(tries, this));
+      } catch (error) { // For example, the agent has an invalid certificate.
+        for (const each of tries) each.fail(errorOfCall(/** @type {Error} */ (error)));
+      }
+    }
+  };
+
+  #connection() {
+    for (let idle; (idle = this.#idle.pop()); idle.close()) {
+      if (idle.usable) return idle;
+    }
+    const connection = new Connection(this.network, this);
+    this.#connections += 1;
+    return connection;
+  }
+}
+
+module.exports = { Transport };
