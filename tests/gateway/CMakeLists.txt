@@ -48,7 +48,7 @@ foreach(day ${releases})
 endforeach()
 # Where AWS's provider is installed, it pauses for seconds after each change.
 set_tests_properties(gateway_python_terraform PROPERTIES TIMEOUT 2400 COST 2000)
-set_tests_properties(gateway_python_recovery gateway_python_abandoned PROPERTIES TIMEOUT 600)
+set_tests_properties(gateway_python_recovery gateway_python_abandoned gateway_javascript PROPERTIES TIMEOUT 600)
 set_tests_properties(gateway_python_s3 gateway_python_memory PROPERTIES TIMEOUT 900)
 fastpath_cluster_suite(gateway_python_backups gateway_python_faults gateway_python_recovery gateway_python_replicas
                        gateway_python_s3 gateway_javascript)

@@ -13,6 +13,7 @@ from node import PORTS_PER_NODE, free_ports  # noqa: E402
 BOTO3 = "import boto3; print(boto3.client('dynamodb').get_item(TableName='products', Key={'sku': {'S': 'lamp-1'}})['Item'])"
 JAVASCRIPT = """const { DynamoDB } = require('@aws-sdk/client-dynamodb');
 new DynamoDB().getItem({ TableName: 'products', Key: { sku: { S: 'lamp-1' } } }).then((got) => console.log(got.Item));"""
+NODE_DRIVER = JAVASCRIPT.replace("new DynamoDB()", "require('fastpath-driver').accelerate(new DynamoDB(), { required: true })")
 
 
 class Sdks(Case):
@@ -30,7 +31,8 @@ class Sdks(Case):
         def sourced(*words):
             return run("sh", "-c", '. "$0" && exec env "$@"', data / "aws.env", *words,
                        env={**os.environ, "NODE_PATH": str(packages / "node_modules")})
-        for variable, *words in (("AWS_CA_BUNDLE", sys.executable, "-c", BOTO3), ("NODE_EXTRA_CA_CERTS", "node", "-e", JAVASCRIPT)):
+        for variable, *words in (("AWS_CA_BUNDLE", sys.executable, "-c", BOTO3), ("NODE_EXTRA_CA_CERTS", "node", "-e", JAVASCRIPT),
+                                 ("NODE_EXTRA_CA_CERTS", "node", "-e", NODE_DRIVER)):
             self.assertIn("lamp-1", output(sourced(*words)))
             self.assertRegex(sourced("-u", variable, "AWS_MAX_ATTEMPTS=1", *words).stderr, "VERIFY")
         self.assertIn("products", output(sourced(BIN / "fastpath", "--endpoints", f"127.0.0.1:{port}", "table", "list")))

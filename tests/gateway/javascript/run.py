@@ -15,6 +15,8 @@ sys.path.insert(0, str(HERE.parents[1] / "support"))
 import harness  # noqa: E402
 import npm  # noqa: E402
 
+THROUGH_DRIVER = ("document", "libraries", "operations", "retry_once", "kill_leader")  # These run a second time.
+
 
 def main():
     folder = pathlib.Path(sys.argv[1]).resolve()
@@ -32,7 +34,10 @@ def main():
         raise SystemExit("a file of tests is in no order")
     failed = False
     for test in tests:
-        failed |= subprocess.run(["node", "--test", test], env=environment, check=False).returncode != 0
+        for driver in ("", "1") if test.name.startswith(THROUGH_DRIVER) else ("",):
+            print(f"{test.name} through {'the driver' if driver else 'the SDK'}", flush=True)
+            environment["FASTPATH_THROUGH_DRIVER"] = driver
+            failed |= subprocess.run(["node", "--test", test], env=environment, check=False).returncode != 0
     cluster.finish(keep_data=failed)
     sys.exit(1 if failed else 0)
 

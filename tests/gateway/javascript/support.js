@@ -2,19 +2,42 @@
 // cluster is run.py's, which says where it is in the environment.
 'use strict';
 
+const assert = require('node:assert/strict');
 const { execFile } = require('node:child_process');
 const { randomUUID } = require('node:crypto');
 const fs = require('node:fs');
 const net = require('node:net');
 const path = require('node:path');
+const { after } = require('node:test');
 
 const { CreateTableCommand, DynamoDBClient, waitUntilTableExists } = require('@aws-sdk/client-dynamodb');
 const { DynamoDBDocumentClient } = require('@aws-sdk/lib-dynamodb');
+const { accelerate, status } = require('fastpath-driver');
 
 const PORTS = process.env.FASTPATH_GATEWAYS.split(',').map(Number);
 const NODES = PORTS.length;
 
 const clients = [];
+const accelerated = [];
+let itemCalls = 0;
+
+// With FASTPATH_THROUGH_DRIVER, the tests' clients are accelerated.
+function throughDriver(made) {
+  if (!process.env.FASTPATH_THROUGH_DRIVER) return made;
+  const trace = ({ operation }) => {
+    if (/Item|^Query$|^Scan$/.test(operation)) itemCalls += 1;
+  };
+  accelerated.push(accelerate(made, { required: true, trace }));
+  return made;
+}
+
+// A driver that left all calls to the SDK would pass every test.
+async function countAccelerated() {
+  const count = (await Promise.all(accelerated.map(status))).reduce((sum, { calls }) => sum + calls.accelerated, 0);
+  console.log(`${count} of ${itemCalls} calls on items were accelerated`);
+  assert.ok(count > 0.8 * itemCalls);
+}
+if (process.env.FASTPATH_THROUGH_DRIVER) after(countAccelerated);
 
 // A client of a node's gateway, or of any endpoint. All are closed by `closeClients`.
 function client(node = 0, more = {}) {
@@ -25,11 +48,11 @@ function client(node = 0, more = {}) {
     ...more,
   });
   clients.push(made);
-  return made;
+  return throughDriver(made);
 }
 
 function documents(node = 0, more = {}) {
-  return DynamoDBDocumentClient.from(client(node, more), { marshallOptions: { removeUndefinedValues: true } });
+  return throughDriver(DynamoDBDocumentClient.from(client(node, more), { marshallOptions: { removeUndefinedValues: true } }));
 }
 
 function closeClients() {
@@ -124,4 +147,4 @@ function startNodes() {
   });
 }
 
-module.exports = { NODES, PORTS, client, closeClients, documents, droppingProxy, killNode, messageLength, startNodes, table, unique };
+module.exports = { NODES, PORTS, client, closeClients, documents, droppingProxy, killNode, messageLength, startNodes, table, throughDriver, unique };
