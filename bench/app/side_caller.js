@@ -113,8 +113,8 @@ const shares = new Weighted(Object.values(SHARES));
 
 obey({
   key: useKey,
-  async connect(endpoint) {
-    db = /** @type {DynamoDBDocument} */ (await clientOf('sdk', endpoint));
+  async connect({ client, endpoint }) {
+    db = /** @type {DynamoDBDocument} */ (await clientOf(client, endpoint));
   },
   run({ seconds, rate }) {
     load = new Load(() => operations[shares.draw()], seconds);

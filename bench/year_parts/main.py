@@ -31,6 +31,7 @@ def parse_options() -> argparse.Namespace:
         parser.add_argument(f"--{name}", type=int, required=True)
     for name in ("stores", "events"):
         parser.add_argument(f"--{name}", type=str.split, required=True)
+    parser.add_argument("--client", choices=("sdk", "driver"), required=True)
     parser.add_argument("--release", type=pathlib.Path)
     parser.add_argument("--check", action="store_true", help="only check the options")
     options = parser.parse_args()

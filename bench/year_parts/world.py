@@ -14,7 +14,6 @@ from .stage import PROCESSES, Stage
 from .tools import eventually
 from .trigger import Trigger
 
-WAY = Way("dynamodb", [BALANCER], strong=False, client="sdk")
 NATIVE_RATE = 50
 RPO_S = 45  # The manual's recovery point objective.
 ARCHIVED = ("proposals", "orders")
@@ -23,14 +22,15 @@ ARCHIVED = ("proposals", "orders")
 class World:
     def __init__(self, stack: contextlib.ExitStack, options: argparse.Namespace) -> None:
         self.items: int = options.items
+        self._way = Way("dynamodb", [BALANCER], strong=False, client=options.client)
         self.machines = Machines(stack, options.release)
         self.machines.fastpath("key create shop --read '*' --write '*' --manage '*' --out shop.key")
         self.machines.fastpath("table create carts --partition-key cart:S --sort-key line:N")
         self._callers = stack.enter_context(contextlib.closing(Callers(self.items, PROCESSES)))
         self._side = stack.enter_context(contextlib.closing(Caller(self.items, *POSTGRES_PORTS, script="side_caller.js")))
         self.pass_key()
-        self._callers.connect(WAY)
-        self._side.ask("connect", BALANCER)
+        self._callers.connect(self._way)
+        self._side.ask("connect", {"client": options.client, "endpoint": BALANCER})
         self._callers.fill(["mix"])
         for table in ARCHIVED:
             self.machines.fastpath(f"table update {table} --recovery 7d")
@@ -55,7 +55,7 @@ class World:
         self._native.finish()
         for phase in self.stage.phases:
             phase.native = self._native.tally(phase.began, phase.ended)
-        self._callers.connect(WAY)
+        self._callers.connect(self._way)
         yield from self._callers.mismatches()
         yield from self._native.mismatches()
         yield from self.trigger.mismatches()

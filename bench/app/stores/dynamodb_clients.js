@@ -8,6 +8,7 @@ const { DynamoDB } = require('@aws-sdk/client-dynamodb');
 const { DynamoDBDocument } = require('@aws-sdk/lib-dynamodb');
 const { marshall, unmarshall } = require('@aws-sdk/util-dynamodb');
 const { UndiciHttpHandler } = require('@smithy/undici-http-handler');
+const { accelerate } = require('fastpath-driver');
 
 /** @import { DynamoDBClientConfig } from '@aws-sdk/client-dynamodb' */
 /** @typedef {Record<string, any>} Json */
@@ -63,6 +64,7 @@ async function lite(endpoint) {
 /** @type {Record<string, (endpoint: string) => Client | Promise<Client>>} */
 const CLIENTS = {
   sdk: (endpoint) => DynamoDBDocument.from(new DynamoDB({ endpoint })),
+  driver: (endpoint) => accelerate(DynamoDBDocument.from(new DynamoDB({ endpoint })), { required: true }),
   cached: (endpoint) => cached({ endpoint }),
   undici: (endpoint) => cached({ endpoint, requestHandler: new UndiciHttpHandler() }),
   lite,
