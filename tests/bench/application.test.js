@@ -1,13 +1,9 @@
-// The application of bench/application on faulty stores, and the retries of its clients and the guide's.
+// The application of bench/application on faulty stores, and the retries of its clients.
 // application_test.py starts the node.
 'use strict';
 
 const assert = require('node:assert/strict');
-const { execFile } = require('node:child_process');
-const fs = require('node:fs');
-const path = require('node:path');
 const { after, before, it } = require('node:test');
-const { promisify } = require('node:util');
 const awsLite = require('@aws-lite/client');
 const { GetCommand } = require('@aws-sdk/lib-dynamodb');
 
@@ -35,24 +31,7 @@ async function stockAfterRetry(id, call) {
   return (await documents().send(new GetCommand({ TableName, Key: { id }, ConsistentRead: true }))).Item.stock;
 }
 
-it("the guide's two quick clients count a retry once", async () => {
-  const guide = fs.readFileSync(path.join(__dirname, '../../node/gateway/GUIDE.md'), 'utf8');
-  const run = (source) => async (endpoint) => {
-    const { stdout } = await promisify(execFile)('node', ['--input-type=module', '-e', source], {
-      cwd: path.dirname(process.env.NODE_PATH),
-      env: { ...process.env, AWS_ENDPOINT_URL: endpoint },
-    });
-    assert.equal(stdout, '2\n');
-  };
-  const stocks = [];
-  for (const [, source] of guide.matchAll(/```js\n(.*?)```/gs)) {
-    const id = `pear${stocks.length}`;
-    stocks.push(await stockAfterRetry(id, run(source.replace('shop', TableName).replace('pear', id))));
-  }
-  assert.deepEqual(stocks, [2, 2]);
-});
-
-for (const name of ['sdk', 'cached', 'undici', 'lite']) {
+for (const name of ['sdk', 'driver', 'cached', 'undici', 'lite']) {
   it(`${name} counts retries once, and equal calls each`, async () => {
     const twice = (send) => async (endpoint) => {
       for (let i = 0; i < 2; i += 1) await send(await clientOf(name, endpoint));
@@ -62,7 +41,7 @@ for (const name of ['sdk', 'cached', 'undici', 'lite']) {
   });
 }
 
-it('aws-lite by itself counts a retry twice, as the guide warns', async () => {
+it('aws-lite by itself counts a retry twice, as the manual warns', async () => {
   const plugins = [require('@aws-lite/dynamodb').default];
   const add = async (endpoint) => (await awsLite({ endpoint, plugins })).DynamoDB.UpdateItem(addTwo('plain'));
   assert.equal(await stockAfterRetry('plain', add), 4);

@@ -88,6 +88,7 @@ class Guide(unittest.TestCase):
     def test_python(self) -> None:
         *before, last = blocks("python")
         source = "\n".join([*before, blocks("python", "streams/README.md")[0], last])
+        self.variables["PYTHONPATH"] = str(ROOT / "client/drivers/python")
         self.check(source, sys.executable, "-u", "-c", source)
 
     def test_typescript(self) -> None:

@@ -29,7 +29,7 @@ def setUpModule():
 def run_with_sdk(program, test, **variables):
     shutil.copy(HERE / test, PACKAGES)
     print(output_of("sh", "-c", '. "$0" && exec "$@"', stack.data / "aws.env", program, PACKAGES / test,
-                    env={**stack.environment(), "SAVES": str(SAVES), **variables}))
+                    env={**stack.environment(), "SAVES": str(SAVES), "PYTHONPATH": str(ROOT / "client/drivers/python"), **variables}))
 
 
 @contextlib.contextmanager
