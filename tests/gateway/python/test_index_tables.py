@@ -2,7 +2,7 @@
 
 import re
 
-from harness import NODES, GatewayTest, call, cases, client, item, plain
+from harness import NODES, GatewayTest, call, cases, client, item, plain, wait_for
 from indexes import defined, definition, index, indexed_table, settled, units
 
 BY_KIND = index("by_kind", "kind")
@@ -50,6 +50,8 @@ class CreateWithIndexes(GatewayTest):
         name = indexed_table(index("keys", "kind", "KEYS_ONLY"), BY_KIND, keys="p")
         self.put(name, p="a", kind="x", v="123456789")
         self.put(name, p="b")
+        # The counts are estimates, which may lag behind an acknowledged write.
+        wait_for(lambda: all(each["ItemCount"] for each in settled(name)["GlobalSecondaryIndexes"]), tries=600)
         told = settled(name)
         self.assertEqual(told["ItemCount"], 2)
         self.assertEqual([(each["ItemCount"], each["IndexSizeBytes"]) for each in told["GlobalSecondaryIndexes"]],
