@@ -65,6 +65,7 @@ add_subdirectory(drivers/node)
 add_subdirectory(hybrid)
 add_subdirectory(triggers)
 add_subdirectory(mirror)
+add_subdirectory(drivers/python)
 
 add_test(NAME client_links COMMAND ${CMAKE_COMMAND} -DBINARY=$<TARGET_FILE:fastpath>
                                    -P ${CMAKE_CURRENT_SOURCE_DIR}/links_test.cmake)

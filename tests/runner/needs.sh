@@ -48,6 +48,7 @@ install_from_conda_for() {
         install_from_conda "RHEL 9's glibc and libgcc" glibc-2.34 --no-deps sysroot_linux-64=2.34 libgcc-ng=11 ;;
       toolchain) [[ -z ${FASTPATH_LONG:-} ]] ||
         install_from_conda 'GCC with gRPC' toolchain gxx cmake 'libprotobuf>=7.35' libgrpc 'asio>=1.36' openssl zlib libboost-headers gtest gmock ;;
+      boto3-newest) install_from_conda 'the newest boto3' boto3-newest python boto3 pynamodb opentelemetry-sdk wrapt ;;
       moto) [[ -n ${FASTPATH_MOTO:-} ]] || install_from_conda moto moto 'moto>=5.1' flask flask-cors ;;
       tofu) [[ -n ${FASTPATH_TERRAFORM:-} ]] ||
         install_from_conda "OpenTofu with AWS's provider" tofu opentofu=1.11.5 terraform-provider-aws=6.46.0 ;;

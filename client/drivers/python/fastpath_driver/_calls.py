@@ -1,0 +1,103 @@
+"""An accelerated call, from its parameters through its tries to its result or error."""
+
+import json
+import os
+import time
+import zlib
+from typing import Any
+
+from . import _clock
+from ._bundles import Bundler
+from ._decoding import decoder
+from ._encoding import UNUSUAL, Encoder
+from ._hooks import OPERATIONS, READS, Hooks
+from ._sdk import Json, Sdk
+from ._signing import Credentials, fit_in_headers
+from ._transport import Answer, Outcome, Request, TooLate
+
+_to_json = json.JSONEncoder(separators=(",", ":"), check_circular=False).encode
+_from_json = json.JSONDecoder().decode
+
+
+class Shortcut:
+    """The way around the SDK's layers. It is valid while the client's hooks stay as they are. Thread-safe."""
+
+    def __init__(self, sdk: Sdk, hooks: Hooks) -> None:
+        self.sdk, self._hooks = sdk, hooks
+        self._encoders = {name: Encoder(sdk.model(name), hooks.serializer) for name in OPERATIONS}
+        self._decoders = {name: decoder(sdk.model(name).output_shape, hooks.deserializer) for name in OPERATIONS}
+
+    def encode(self, operation: str, parameters: Json) -> Json | None:
+        """None: the SDK must make this call."""
+        try:
+            return self._encoders[operation].encode(parameters)
+        except UNUSUAL:
+            return None
+
+    def request(self, operation: str, encoded: Json, credentials: Credentials, trace_id: str | None) -> Request:
+        invocation = "" if operation in READS else os.urandom(16).hex()
+        return Request(operation, _to_json(encoded).encode(), invocation, self.sdk.trace_header(trace_id), credentials, _clock.now())
+
+    def decode(self, operation: str, answer: Answer) -> Json | None:
+        """None unless the answer is an ordinary success."""
+        status, headers, body = answer
+        if status != 200 or "x-amz-crc32" in headers and headers["x-amz-crc32"] != str(zlib.crc32(body)):
+            return None
+        try:
+            result: Json = self._decoders[operation](_from_json(body.decode()))
+            result["ResponseMetadata"] = {"RequestId": headers["x-amzn-requestid"], "HTTPStatusCode": status, "HTTPHeaders": headers.copy()}
+            return result
+        except UNUSUAL:
+            return None
+
+    def run(self, request: Request, bundler: Bundler) -> tuple[Json, Answer | None]:
+        """Returns the result, with its answer if that is an ordinary success. Raises the SDK's errors."""
+        hooks, operation = self._hooks, request.operation
+        context: Json = {}
+        if hooks.limit_rate:
+            hooks.limit_rate(request=None)
+        outcome = bundler.send(request)
+        while True:
+            response, error = None, None
+            if not isinstance(outcome, Answer):
+                error = outcome
+            elif result := self.decode(operation, outcome):
+                result["ResponseMetadata"] |= hooks.notes_on_success(request.attempt)
+                hooks.succeeded(context)
+                return result, outcome
+            else:
+                response = self.sdk.parse(operation, *outcome)
+            delay_s = hooks.retry_delay_s(operation, request.attempt, context, response, error)
+            later = None if delay_s is None else self._retry(request, bundler, delay_s)
+            if later is None:
+                if error:
+                    raise error
+                return self._conclude(request, context, response), None
+            outcome = later
+
+    def _retry(self, request: Request, bundler: Bundler, delay_s: float) -> Outcome | None:
+        """None if it is too late. A write keeps its first access key, since the cluster recognises its retry only under that key."""
+        if request.too_late(delay_s):
+            return None
+        time.sleep(delay_s)
+        if self._hooks.limit_rate:
+            self._hooks.limit_rate(request=None)
+        credentials = self.sdk.credentials()
+        if fit_in_headers(credentials) and (not request.invocation or credentials.access_key == request.credentials.access_key):
+            request.credentials = credentials
+        request.attempt += 1
+        try:
+            return bundler.send(request)
+        except TooLate:
+            request.attempt -= 1
+            return None
+
+    def _conclude(self, request: Request, context: Json, response: Any) -> Json:
+        """Ends a call whose last answer the SDK has parsed."""
+        parsed: Json = response[1]
+        parsed["ResponseMetadata"]["RetryAttempts"] = request.attempt - 1
+        self._hooks.convert_output(request.operation, parsed)
+        if response[0].status_code >= 300:
+            raise self.sdk.service_error(request.operation, parsed)
+        self._hooks.succeeded(context)
+        return parsed

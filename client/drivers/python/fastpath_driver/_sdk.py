@@ -1,0 +1,125 @@
+"""The parts of botocore that the driver borrows: settings, credentials, sockets with their TLS, and errors.
+
+Only this file and _hooks.py know botocore's private names. The constructor tries them all, so a change shows before any call.
+"""
+
+import os
+import socket
+import ssl
+import urllib.parse
+from typing import Any
+
+import botocore.awsrequest  # type: ignore
+import botocore.exceptions  # type: ignore
+import urllib3  # type: ignore
+
+from ._signing import Credentials
+
+Json = dict[str, Any]
+
+VERSION: str = botocore.__version__
+_TLS_ERRORS = (ssl.SSLError, urllib3.exceptions.SSLError, urllib3.util.ssl_match_hostname.CertificateError)
+NETWORK_ERRORS: tuple[type[Exception], ...] = (OSError, urllib3.exceptions.HTTPError, *_TLS_ERRORS)
+
+
+class Unsupported(Exception):
+    """The driver cannot do what the SDK would do for this client. The text says why."""
+
+
+def is_readable(idle: socket.socket) -> bool:
+    """An idle connection becomes readable when its server closes it."""
+    return bool(urllib3.util.wait_for_read(idle, timeout=0))
+
+
+class Sdk:
+    def __init__(self, client: Any) -> None:
+        self._client = client
+        config, url = client.meta.config, urllib.parse.urlsplit(client.meta.endpoint_url)
+        self.url = f"{url.scheme}://{url.netloc}/"
+        self.host = url.netloc.lower().removesuffix(":443" if url.scheme == "https" else ":80")
+        self.region: str = client._request_signer.region_name
+        self.user_agent = f"{config.user_agent} fastpath-driver"  # The gateway adapts long numbers to the SDK that this names.
+        self.read_timeout_s: float | None = config.read_timeout
+        self.pool_size: int = config.max_pool_connections
+        self._in_lambda = "AWS_LAMBDA_FUNCTION_NAME" in os.environ
+        self._check_settings(url)
+        self._new_connection()
+        _, parsed = self.parse("GetItem", 400, {}, b'{"__type":"a#ResourceNotFoundException"}')
+        if not isinstance(self.service_error("GetItem", parsed), client.exceptions.ResourceNotFoundException):
+            raise TypeError("errors are parsed differently")
+
+    def _check_settings(self, url: urllib.parse.SplitResult) -> None:
+        client = self._client
+        config, signer, model = client.meta.config, client._request_signer, client.meta.service_model
+        rules = client._ruleset_resolver._builtins
+        obstacles = {
+            "the client has no endpoint_url, so the SDK chooses one of AWS's for each call": not rules["SDK::Endpoint"],
+            "the endpoint_url has more than a host and a port": url.path not in ("", "/") or url.query or "@" in url.netloc,
+            "the client uses a proxy": client._endpoint.http_session._proxy_config.proxy_url_for(self.url),
+            "the client has no credentials": not hasattr(signer._credentials, "get_frozen_credentials"),
+            "the client has chosen another signature than version 4":
+                signer.signature_version != "v4" or getattr(config, "auth_scheme_preference", None) not in (None, "sigv4"),
+            "the client's user agent has control characters": not self.user_agent.isprintable(),
+            "the client's session has its own parsers": client._endpoint._response_parser_factory._defaults,
+            "the SDK does not speak JSON to DynamoDB": getattr(model, "resolved_protocol", model.protocol) != "json",
+        }
+        for reason, holds in obstacles.items():
+            if holds:
+                raise Unsupported(reason)
+
+    def credentials(self) -> Credentials:
+        """Refreshes them if they are due, and raises the SDK's error if that fails."""
+        frozen: Credentials = self._client._request_signer._credentials.get_frozen_credentials()
+        return frozen
+
+    def trace_header(self, trace_id: str | None) -> str:
+        """Lambda's own value comes first, since AWS finds endless loops by it."""
+        text = self._in_lambda and os.environ.get("_X_AMZN_TRACE_ID") or trace_id and f"Root={trace_id}"
+        return urllib.parse.quote(text, safe="-=;:+&[]{}\"',") if text else ""
+
+    def model(self, operation: str) -> Any:
+        return self._client.meta.service_model.operation_model(operation)
+
+    def _new_connection(self) -> Any:
+        session = self._client._endpoint.http_session
+        pool = session._get_connection_manager(self.url).connection_from_url(self.url)
+        session._setup_ssl_cert(pool, self.url, session._verify)
+        return pool._new_conn()
+
+    def connect(self) -> socket.socket:
+        """The SDK opens the socket, so its timeout, authorities, certificate and check of the host's name all apply."""
+        connection = self._new_connection()
+        try:
+            connection.connect()
+            opened: socket.socket = connection.sock
+            connection.sock = None
+            return opened
+        finally:
+            connection.close()
+
+    def network_error(self, cause: Exception) -> Exception:
+        """Returns the SDK's error for one of NETWORK_ERRORS."""
+        kinds = ((_TLS_ERRORS, botocore.exceptions.SSLError),
+                 (urllib3.exceptions.NewConnectionError, botocore.exceptions.EndpointConnectionError),
+                 (urllib3.exceptions.ConnectTimeoutError, botocore.exceptions.ConnectTimeoutError),
+                 (TimeoutError, botocore.exceptions.ReadTimeoutError),
+                 (Exception, botocore.exceptions.ConnectionClosedError))
+        error: Exception = next(kind for causes, kind in kinds if isinstance(cause, causes))(endpoint_url=self.url, error=cause)
+        error.__cause__ = cause
+        return error
+
+    def parse(self, operation: str, status: int, headers: dict[str, str], body: bytes) -> tuple[Any, Json]:
+        """Parses with the SDK's code. Returns the pair that its retry handlers take."""
+        endpoint, model = self._client._endpoint, self.model(operation)
+        response = botocore.awsrequest.AWSResponse(self.url, status, headers, None)
+        response._content = body
+        raw = {"headers": headers, "status_code": status, "body": response.content, "context": {"operation_name": operation}}
+        parser = endpoint._response_parser_factory.create_parser("json")
+        parsed = parser.parse(raw, model.output_shape)
+        if status >= 300:
+            endpoint._add_modeled_error_fields(raw, parsed, model, parser)
+        return response, parsed
+
+    def service_error(self, operation: str, parsed: Json) -> Exception:
+        error: Exception = self._client.exceptions.from_code(parsed.get("Error", {}).get("Code"))(parsed, operation)
+        return error

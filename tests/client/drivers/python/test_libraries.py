@@ -1,0 +1,95 @@
+"""The examples of the package's README, PynamoDB and OpenTelemetry. Debian 12 lacks both, so these run with the newest boto3."""
+
+import contextlib
+import os
+import re
+from unittest import mock
+
+from support import PACKAGE, DriverTest, boto3, get, node, sdk
+import botocore.client
+import wrapt
+from fastpath_driver import Calls, accelerate, status
+from opentelemetry.sdk.trace import TracerProvider
+from opentelemetry.sdk.trace.export import SimpleSpanProcessor
+from opentelemetry.sdk.trace.export.in_memory_span_exporter import InMemorySpanExporter
+from opentelemetry.trace import SpanKind, StatusCode
+from pynamodb.attributes import BinaryAttribute, NumberAttribute, UnicodeAttribute, VersionAttribute
+from pynamodb.exceptions import PutError, TransactWriteError
+from pynamodb.models import Model
+from pynamodb.transactions import TransactWrite
+
+
+class Libraries(DriverTest):
+    @classmethod
+    def setUpClass(cls):
+        node().table("users", id="S")
+        cls.enterClassContext(mock.patch.dict(os.environ, zip(("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"), node().key)))
+
+    def example(self, word, **names):
+        self.before_node()
+        (code,) = [each for each in re.findall(r"```python\n(.*?)```", (PACKAGE / "README.md").read_text(), re.S) if word in each]
+        names |= {"endpoint": self.server.url, "boto3": boto3, "accelerate": accelerate}
+        exec(code, names)
+        return names
+
+    def test_the_short_examples(self):
+        self.assertEqual(status(self.example("put_item")["db"]).calls, Calls(accelerated=1))
+        self.assertEqual(status(self.example("bust")["db"]).calls, Calls(accelerated=1))
+        user = self.example("Model", Model=Model, UnicodeAttribute=UnicodeAttribute, NumberAttribute=NumberAttribute)["User"]
+        self.assertEqual((user.get("ann", consistent_read=True).visits, status(user).calls), (1, Calls(accelerated=1)))
+
+    def test_opentelemetry(self):
+        self.bundle_lone_calls()
+        provider, spans = TracerProvider(), InMemorySpanExporter()
+        provider.add_span_processor(SimpleSpanProcessor(spans))
+        tracer = provider.get_tracer("test")
+        db = self.example("tracer", tracer=tracer, contextlib=contextlib, SpanKind=SpanKind)["db"]
+        with tracer.start_as_current_span("page"):
+            result = db.Table("users").get_item(Key={"id": "ann"})
+            self.assertRaises(db.meta.client.exceptions.ResourceNotFoundException, db.Table("missing").get_item, Key={"id": "ann"})
+        good, bad, page = spans.get_finished_spans()
+        self.assertEqual((good.name, good.parent, good.attributes["aws.request_id"], good.status.status_code, bad.status.status_code),
+                         ("GetItem", page.context, result["ResponseMetadata"]["RequestId"], StatusCode.UNSET, StatusCode.ERROR))
+        (single, bundle), trace = self.server.requests, f"{page.context.trace_id:032x}"
+        self.assertEqual((single.headers["x-amzn-trace-id"], bundle.lines[0][3]), (f"Root={trace}", trace.encode()))
+
+    def test_automatic_instrumentation_runs_unless_it_is_skipped(self):
+        calls, clients = [], [accelerate(sdk(self.server), skip_hooks=names) for names in ([], ["_make_api_call"])]
+        wrapper = wrapt.FunctionWrapper(botocore.client.BaseClient._make_api_call,
+                                        lambda inner, client, arguments, named: calls.append(client) or inner(*arguments, **named))
+        with mock.patch.object(botocore.client.BaseClient, "_make_api_call", wrapper):
+            for db in clients:
+                get(db)
+                self.assertFalse(db._fastpath_driver._verdict.watch.changed())
+        self.assertEqual(calls, clients[:1])
+
+    def model(self, **meta):
+        class Note(Model):
+            Meta = type("Meta", (), {"table_name": node().table(p="S", s="N"), "host": node().url, **meta})
+            p = UnicodeAttribute(hash_key=True)
+            s = NumberAttribute(range_key=True)
+            data = BinaryAttribute(legacy_encoding=False, null=True)
+            version = VersionAttribute()
+        return Note
+
+    def story(self, model):
+        with model.batch_write() as batch:
+            for number in range(30):
+                batch.save(model("a", number, data=bytes([number])))
+        note = model("b", 1e100)
+        note.save()
+        note.update([model.data.set(b"\xff")])
+        with self.assertRaises(PutError) as stale:
+            model("b", 1e100).save()
+        with self.assertRaises(TransactWriteError) as cancelled, TransactWrite(connection=model._get_connection().connection) as both:
+            both.save(model("c", 1))
+            both.save(model("b", 1e100), return_values="ALL_OLD")
+        notes = [note, *model.query("a", model.s > 3, page_size=7, consistent_read=True),
+                 *model.batch_get([("a", 1)], consistent_read=True)]
+        return [each.serialize() for each in notes], stale.exception.cause_response_code, cancelled.exception.cancellation_reasons
+
+    def test_pynamodb(self):
+        model = accelerate(self.model(), required=True)
+        self.assertEqual(self.story(model), self.story(self.model()))
+        self.assertEqual(status(model).calls, Calls(accelerated=11))
+        self.assertIn("_before_send", status(accelerate(self.model(extra_headers={"a": "b"}))).reason)

@@ -1,0 +1,214 @@
+"""Retries, credentials, connections, TLS and forks."""
+
+import datetime
+import gc
+import os
+import socket
+import ssl
+import subprocess
+import threading
+import types
+from unittest import mock
+
+from support import CLOSE, DriverTest, add, answer, effort, eventually, fast, get, node, nodes, outcome, refusal, sdk
+from botocore import exceptions
+from botocore.auth import SigV4Auth
+from botocore.awsrequest import AWSRequest
+from botocore.credentials import Credentials, RefreshableCredentials
+from fastpath_driver import Cache, Calls, _sdk, accelerate, status
+
+
+def away():
+    return types.SimpleNamespace(url=f"http://127.0.0.1:{nodes.free_ports(1)}", key=("id", "secret"))
+
+
+class Retries(DriverTest):
+    def setUp(self):
+        super().setUp()
+        self.without_delays()
+
+    def test_each_mode_retries_as_in_the_sdk(self):
+        tokens = self.enterContext(mock.patch("botocore.retries.bucket.TokenBucket.acquire"))
+        faults = [[CLOSE], [b"nonsense\r\n\r\n", CLOSE], refusal("InternalServerError", 500), answer(b"<html>", 503), answer(x_amz_crc32=1),
+                  *map(refusal, ("ThrottlingException", "TransactionInProgressException", "TransactionConflictException"))]
+
+        def run(db, script):
+            self.server.script(*script)
+            tokens.reset_mock()
+            return outcome(add, db), len(self.server.requests), tokens.call_count
+
+        for mode in ("legacy", "standard", "adaptive"):
+            clients = [make(self.server, attempts=3, mode=mode) for make in (fast, sdk)]
+            for script in [[fault, last] for fault in faults for last in (fault, answer())]:
+                self.assertEqual(*(run(db, script) for db in clients), (mode, script))
+            self.assertEqual(status(clients[0]).calls.sdk, 0)
+
+    def test_successes_refill_the_quota_of_retries(self):
+        db = fast(self.server, attempts=1000)
+        for _ in range(2):
+            self.server.script(refusal("InternalServerError", 500))
+            metadata = outcome(get, db)[2]["ResponseMetadata"]
+            self.assertTrue(metadata["RetryQuotaReached"] and metadata["RetryAttempts"], metadata)
+            self.server.script(answer())
+            for _ in range(20):
+                get(db)
+
+    def test_a_write_counts_once_wherever_its_answer_is_cut(self):
+        def serve(request):
+            whole = node().answer(request)
+            return [whole[:cut], CLOSE] if request.headers["amz-sdk-request"] == "attempt=1" else whole
+
+        self.before_node()
+        db, table, self.server.serve = fast(self.server, attempts=10), node().table(), serve
+        for count, cut in enumerate(range(-1, -400, -effort.amount(13, 1)), 1):
+            result = add(db, table=table)
+            self.assertEqual(result["Attributes"]["n"], {"N": str(count)})
+            self.assertTrue(result["ResponseMetadata"]["RetryAttempts"])
+
+    def test_only_a_read_is_retried_after_a_minute(self):
+        db = fast(self.server, attempts=2)
+        for call, clock, tries in ((add, "time", 1), (add, "monotonic", 1), (get, "time", 2)):
+            self.server.requests, self.server.serve = [], lambda _: [self.pass_time(61, clock) or CLOSE]
+            self.assertRaises(exceptions.ConnectionClosedError, call, db)
+            self.assertEqual(len(self.server.requests), tries)
+
+    def test_slow_connecting_counts_for_that_minute(self):
+        connect = _sdk.Sdk.connect
+        self.server.script(refusal("InternalServerError", 500, Connection="close"))
+        with mock.patch.object(_sdk.Sdk, "connect", lambda own: self.pass_time(31) or connect(own)):
+            response = outcome(add, fast(self.server, attempts=3))[2]
+        self.assertEqual((len(self.server.requests), response["ResponseMetadata"]["RetryAttempts"]), (1, 0))
+
+    def test_credentials_are_refreshed_but_a_write_keeps_its_key(self):
+        def refresh():
+            soon = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(minutes=5)
+            return {"access_key": f"key{len(self.server.requests)}", "secret_key": "s", "token": "t", "expiry_time": soon.isoformat()}
+
+        db = fast(self.server, attempts=2)
+        db._request_signer._credentials = RefreshableCredentials.create_from_metadata(refresh(), refresh, "test")
+        self.server.script([CLOSE], answer(), [CLOSE], answer())
+        get(db)
+        add(db)
+        keys = [each.headers["authorization"].partition("=")[2][:4] for each in self.server.requests]
+        self.assertEqual(keys, ["key0", "key1", "key2", "key2"])
+
+
+class Connections(DriverTest):
+    def test_the_sdk_agrees_with_the_signature(self):
+        key = ("id", "secret", "token")
+        add(fast(self.server, key=key))
+        (sent,) = self.server.requests
+        signed = {name: sent.headers[name] for name in ("content-type", "x-amz-date", "x-amz-security-token", "x-amz-target")}
+        request, signer = AWSRequest("POST", self.server.url, signed, sent.body), SigV4Auth(Credentials(*key), "dynamodb", "us-east-1")
+        request.context["timestamp"] = signed["x-amz-date"]
+        signer._inject_signature_to_request(
+            request, signer.signature(signer.string_to_sign(request, signer.canonical_request(request)), request))
+        self.assertEqual(sent.headers["authorization"], request.headers["Authorization"])
+
+    def test_a_key_with_a_line_feed_gets_the_sdks_error(self):
+        self.assertRaisesRegex(exceptions.HTTPClientError, "Invalid header", get, fast(self.server, key=("id\n", "secret")))
+
+    def test_silent_full_and_absent_servers_give_the_sdks_errors(self):
+        self.server.script([])
+        listener = self.enterContext(socket.create_server(("127.0.0.1", 0), backlog=0))
+        self.enterContext(socket.create_connection(listener.getsockname()))
+        full = types.SimpleNamespace(url=f"http://127.0.0.1:{listener.getsockname()[1]}", key=self.server.key)
+        for server, config, error in ((self.server, {"read_timeout": 0.05}, exceptions.ReadTimeoutError),
+                                      (full, {"connect_timeout": 0.05}, exceptions.ConnectTimeoutError),
+                                      (away(), {}, exceptions.EndpointConnectionError)):
+            ours, theirs = (outcome(get, make(server, **config)) for make in (fast, sdk))
+            self.assertEqual((ours[0], ours), (error, theirs))
+
+    def test_only_a_sound_and_young_connection_is_used_again(self):
+        def reuses():
+            get(db)
+            return self.server.requests[-1].connection is self.server.requests[-2].connection
+
+        self.stop_time()
+        db = fast(self.server)
+        for first, expected in ((answer(Connection="close"), False), (answer() + answer(), False), (answer(), True)):
+            self.server.script(first, answer())
+            get(db)
+            self.assertEqual(reuses(), expected)
+        self.pass_time(31)
+        self.assertFalse(reuses())
+        self.server.requests[-1].connection.shutdown(socket.SHUT_RDWR)
+        eventually("the server has closed", lambda: self.server.requests[-1].connection.fileno() < 0)
+        self.assertFalse(reuses())
+        db.close()
+        eventually("the client has closed", lambda: self.server.requests[-1].connection.fileno() < 0)
+
+    def test_nothing_grows_while_the_cluster_is_away(self):
+        def held_after(calls):
+            for number in range(calls):
+                self.assertRaises(exceptions.EndpointConnectionError, (get, add)[number % 2], db, str(number))
+            gc.collect()
+            return len(gc.get_objects()), len(os.listdir("/proc/self/fd")), threading.active_count()
+
+        db = accelerate(sdk(away()), cache={"things": Cache(1)})
+        held_after(1)
+        db._fastpath_driver._process().bundler.active = True
+        self.bundle_lone_calls()
+        for before, after, slack in zip(held_after(20), held_after(600), (100, 0, 0)):
+            self.assertLessEqual(after, before + slack)
+
+    def test_a_child_shares_no_connection_invocation_or_cache(self):
+        self.stop_time()
+        db = accelerate(sdk(self.server), cache={"things": Cache(3600)})
+        get(db)
+        if (child := os.fork()) == 0:
+            try:
+                get(db)
+                add(db)
+                os._exit(status(db).calls != Calls(accelerated=2))
+            finally:
+                os._exit(2)
+        self.assertEqual(os.waitpid(child, 0)[1], 0)
+        add(db)
+        first, _, childs, parents = self.server.requests
+        self.assertEqual((childs.connection is first.connection, parents.connection is first.connection), (False, True))
+        self.assertNotEqual(*(each.headers["amz-sdk-invocation-id"] for each in (childs, parents)))
+
+
+class Tls(DriverTest):
+    def setUp(self):
+        super().setUp()
+        self.node = node("--tls")
+        self.authority = str(self.node.data / "tls/ca.crt")
+
+    def test_a_private_authority(self):
+        self.bundle_lone_calls()
+        with mock.patch.dict(os.environ, AWS_CA_BUNDLE=self.authority):
+            table, by_variable = self.node.table(), fast(self.node)
+        item = {"p": {"S": "a"}, "large": {"B": os.urandom(300_000)}}
+        for db in (by_variable, fast(self.node, verify=self.authority), fast(self.node, verify=False)):
+            db.put_item(TableName=table, Item=item)
+            self.assertTrue(get(db, table=table, ConsistentRead=True)["Item"] == item)
+            self.assertEqual(status(db).calls, Calls(accelerated=2, bundled=1))
+
+    def test_an_unknown_authority_and_a_missing_file_give_the_sdks_errors(self):
+        for verify in (None, f"{self.authority}.missing"):
+            ours, theirs = (outcome(get, make(self.node, verify=verify)) for make in (fast, sdk))
+            self.assertEqual((ours[0], ours), (exceptions.SSLError, theirs))
+
+    def secure_server(self, address):
+        """The server shows a certificate for `address`, and asks its clients for the same. Returns its files."""
+        files = tuple(str(self.node.data / f"{address}.{ending}") for ending in ("crt", "key"))
+        subprocess.run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=test", "-out", files[0],
+                        "-keyout", files[1], "-addext", f"subjectAltName=IP:{address}"], check=True, capture_output=True)
+        context = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH, cafile=files[0])
+        context.load_cert_chain(*files)
+        context.verify_mode = ssl.CERT_REQUIRED
+        self.server.get_request = lambda: (context.wrap_socket(self.server.socket.accept()[0], server_side=True), None)
+        self.server.url = self.server.url.replace("http:", "https:")
+        return files
+
+    def test_the_clients_certificate_is_shown(self):
+        files = self.secure_server("127.0.0.1")
+        get(fast(self.server, verify=files[0], client_cert=files))
+        self.assertTrue(self.server.requests[0].connection.getpeercert())
+
+    def test_another_hosts_certificate_is_refused(self):
+        files = self.secure_server("127.0.0.2")
+        ours, theirs = (outcome(get, make(self.server, verify=files[0], client_cert=files)) for make in (fast, sdk))
+        self.assertEqual((ours[0], ours, self.server.requests), (exceptions.SSLError, theirs, []))
