@@ -1,5 +1,5 @@
-# For a tag such as v0.3.0: builds archives, Debian packages, symbols and images, and attaches them to a draft of a
-# release. Nothing is public until a maintainer publishes that draft.
+# For a tag such as v0.3.0: builds archives, Debian packages, symbols, images and drivers, and attaches them to a draft
+# of a release. Nothing is public until a maintainer publishes that draft.
 name: release
 on:
   push:
@@ -80,8 +80,23 @@ jobs:
           path: fastpath-image-*.tar.gz
           if-no-files-found: error
 
+  drivers:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    container: debian:12
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: apt-get update && client/drivers/build --out files
+      - uses: actions/upload-artifact@v7
+        with:
+          name: drivers
+          path: files
+          if-no-files-found: error
+
   draft:
-    needs: [tests, files, images]
+    needs: [tests, files, images, drivers]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     permissions:
@@ -89,11 +104,11 @@ jobs:
     steps:
       - uses: actions/download-artifact@v8
         with:
-          pattern: "{debian,image}*"  # Not the logs of an attempt whose tests failed.
+          pattern: "{debian,image,drivers}*"  # Not the logs of an attempt whose tests failed.
           merge-multiple: true
       - env:
           GH_TOKEN: ${{ github.token }}
           GH_REPO: ${{ github.repository }}
         run: |
-          sha256sum -- *.deb *.tar.gz >SHA256SUMS
+          sha256sum -- *.deb *.tar.gz *.tgz *.whl >SHA256SUMS
           gh release create "$GITHUB_REF_NAME" --draft --verify-tag --generate-notes ./*
