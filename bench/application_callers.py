@@ -1,18 +1,20 @@
-"""Starts and controls the processes of the application (app/caller.js). `node` must find its drivers."""
+"""Starts and controls the processes of the application (app/caller.js, app/python/caller.py). `node` must find its drivers."""
 
 import contextlib
 import json
 import os
 import pathlib
 import subprocess
-from collections.abc import Iterator, Sequence
-from dataclasses import asdict, dataclass
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import asdict, dataclass, replace
 from typing import Any
 
 from application_ledger import TABLES, torn_sales, wrong_rows
 from application_tallies import Run
 
 APP = pathlib.Path(__file__).resolve().parent / "app"
+PYTHON = APP.parents[1] / ".build/application-python/bin/python"
+PYTHON_WORKLOADS = ("A", "B", "C", "mix")
 IN_FLIGHT = 64  # In a closed loop, over all processes.
 
 
@@ -25,6 +27,14 @@ class Way:
     strong: bool
     client: str = ""
     pool: int = 0
+
+    @property
+    def in_python(self) -> bool:
+        return self.client in ("boto3", "pydriver", "psycopg")
+
+    def of_process(self, index: int) -> "Way":
+        """An accelerated client bundles the calls to one endpoint, so each of its processes has one gateway. So has Python's."""
+        return replace(self, urls=[self.urls[index % len(self.urls)]]) if self.client == "driver" or self.in_python else self
 
 
 def processor_s(pids: Sequence[int]) -> float:
@@ -40,8 +50,9 @@ def processor_s(pids: Sequence[int]) -> float:
 
 
 class Caller:
-    def __init__(self, *arguments: int, script: str = "caller.js") -> None:
-        self.process = subprocess.Popen(["node", str(APP / script), *map(str, arguments)],
+    def __init__(self, *arguments: int, script: str = "caller.js", variables: Mapping[str, str] = {}) -> None:
+        program = [str(PYTHON), "-B", "-s"] if script.endswith(".py") else ["node"]
+        self.process = subprocess.Popen([*program, str(APP / script), *map(str, arguments)], env={**os.environ, **variables},
                                         stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
 
     def close(self) -> None:
@@ -64,19 +75,32 @@ class Caller:
 
 
 class Callers:
-    """The application on one store. Call `connect` first, and then `fill`. The ledgers last until `close`."""
+    """The application on one store. Call `connect` first, and then `fill`. The ledgers last until `close`.
 
-    def __init__(self, items: int, processes: int, servers: Sequence[int] = ()) -> None:
-        self._callers = [Caller(items, index, processes) for index in range(processes)]
+    The processes in Python start with their first way. They only make runs: `fill` and `mismatches` need a way in Node.js.
+    """
+
+    def __init__(self, items: int, processes: int, servers: Sequence[int] = (), variables: Mapping[str, str] = {}) -> None:
+        self._items, self._variables = items, variables
+        self._in_node = [Caller(items, index, processes, variables=variables) for index in range(processes)]
+        self._in_python: list[Caller] = []
+        self._callers = self._in_node  # Those of the current way.
         self._servers = servers
         self._used_s = (0.0, 0.0)
 
     def close(self) -> None:
-        for caller in self._callers:
+        for caller in self._in_node + self._in_python:
             caller.close()
 
     def connect(self, way: Way) -> None:
-        self._ask_all("connect", asdict(way))
+        if way.in_python and not self._in_python:
+            variables = {**self._variables, "PYTHONPATH": str(APP.parents[1] / "client/drivers/python")}
+            self._in_python = [Caller(self._items, i, script="python/caller.py", variables=variables) for i in range(len(self._in_node))]
+        self._callers = self._in_python if way.in_python else self._in_node
+        for index, caller in enumerate(self._callers):
+            caller.send("connect", asdict(way.of_process(index)))
+        for caller in self._callers:
+            caller.receive()
 
     def use_key(self, key: str) -> None:
         """`key` is a line "ID SECRET" for DynamoDB's API. A run may be going on, but `mismatches` then needs a new `connect`."""
@@ -89,12 +113,12 @@ class Callers:
             self._ask_all("fill", table)
         self._callers[0].ask("settle")
 
-    def begin(self, workload: str, seconds: float, rate: float = 0) -> None:
+    def begin(self, workload: str, seconds: float, rate: float = 0, in_flight: int = IN_FLIGHT) -> None:
         """Begins a run, and returns at once. Without a rate, the loop is closed."""
         self._used_s = self._processor_s()
         count = len(self._callers)
         for index, caller in enumerate(self._callers):
-            caller.send("run", {"workload": workload, "seconds": seconds, "rate": rate / count, "callers": (IN_FLIGHT + index) // count})
+            caller.send("run", {"workload": workload, "seconds": seconds, "rate": rate / count, "callers": (in_flight + index) // count})
 
     def set_rate(self, rate: float) -> int:
         """Changes the rate of a run that only `stop` will end. Returns its successes so far."""
@@ -113,7 +137,8 @@ class Callers:
         """Compares the store with all writes so far. No run may be going on."""
         held = {table: dict(self._callers[0].ask("holdings", table)) for table in TABLES}
         for table in TABLES:
-            yield from wrong_rows(table, (entry for ledger in self._ask_all("ledger", table) for entry in ledger), held[table])
+            entries = (entry for caller in self._in_node + self._in_python for entry in caller.ask("ledger", table))
+            yield from wrong_rows(table, entries, held[table])
         yield from torn_sales(held["products"], held["orders"])
 
     def _ask_all(self, command: str, argument: object) -> list[Any]:

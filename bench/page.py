@@ -246,12 +246,15 @@ def archive(folder: pathlib.Path) -> Iterator[str]:
 def application(folder: pathlib.Path) -> Iterator[str]:
     output = Output(folder, "application")
     yield from output.matches(r"^All on .*")
-    yield header("workload", "store", "equal load: p50/p99 ms", "peak per second", "callers' µs", "servers' µs")
+    yield header("workload", "store", "equal load: p50/p99 ms", "alone: p50/p99 ms", "peak per second", "callers' µs", "servers' µs")
     tables = {lines[0].split("|")[1].strip(): [[cell.strip() for cell in line.split("|")[1:-1]] for line in lines[2:]]
               for lines in map(str.splitlines, output.matches(r"(?:^\|.*\n)+"))}
     for workload in output.matches(r"^\| (\w+), full load"):
-        for (way, p50, p99, *_), full in zip(tables[f"{workload}, equal load"], tables[f"{workload}, full load"]):
-            yield row(workload, way, f"{p50.split()[0]}/{p99.split()[0]}", *(short(number(cell)) for cell in full[2:5]))
+        equal, lone = ({way: f"{p50.split()[0]}/{p99.split()[0]}" for way, p50, p99, *_ in tables.get(f"{workload}, {load}", [])}
+                       for load in ("equal load", "a lone caller"))
+        for full in tables[f"{workload}, full load"]:
+            way = full[0].partition(", pool of")[0]
+            yield row(workload, way, equal.get(way, ""), lone.get(way, ""), *(short(number(cell)) for cell in full[2:5]))
 
 
 def regions(folder: pathlib.Path) -> Iterator[str]:

@@ -2,7 +2,7 @@
 # Installs the peers and drivers of bench/application, and adds MongoDB and Valkey to the stores of
 # peers/stores.sh. Sourced after that file. urls_STORE prints the addresses for a store's driver.
 
-# need_from_conda NAME FOLDER PACKAGE
+# need_from_conda NAME FOLDER PACKAGE...
 need_from_conda() {
   install_from_conda "$@"
   [[ -e $root/.build/$2/installed ]] || die "$1 is not installed. It comes from conda-forge, by micromamba on PATH"
@@ -15,8 +15,11 @@ install_drivers() {
   python3 -B "$root/tests/support/npm.py" "$root/bench/app" "$root/.build/application"
 }
 
+install_python() { need_from_conda 'Python with boto3 and psycopg 3' application-python python boto3 psycopg psycopg-c; }
+
 install_store() {
   case $1 in
+    *-tls) install_packages test-haproxy ;;
     postgres)
       [[ -n ${FASTPATH_PG_BIN:-} ]] || need_from_conda 'PostgreSQL 18' postgresql-18 postgresql=18
       # shellcheck disable=SC2034 # peers/stores.sh reads it.
@@ -37,6 +40,20 @@ urls_fastpath() {
   local i
   for i in 1 2 3; do say "http://127.0.0.1:$(base_port=$fastpath_port gateway_port "$i")"; done
 }
+
+# start_balancer STORE: starts the manual's HAProxy on $port, before the cluster that was started last.
+start_balancer() {
+  local folder=$data/$1/tls i edits=()
+  free_port
+  cat "$folder"/node1.{crt,key} >"$folder/dynamodb.pem"
+  for i in 1 2 3; do edits+=(-e "s/ db$i:7403 / 127.0.0.1:$(base_port=$fastpath_port gateway_port "$i") /"); done
+  awk '/^```/ { inside = /haproxy/; next } inside && !/stats socket/' "$root/cluster/DEPLOYING.md" |
+    sed "${edits[@]}" -e "s/bind :443 /bind 127.0.0.1:$port /" -e 's|/etc/haproxy/||' >"$folder/haproxy.cfg"
+  ! grep -E '^ *(bind|server) ' "$folder/haproxy.cfg" | grep -vF ' 127.0.0.1:' >&2 || die 'cluster/DEPLOYING.md has an unknown address'
+  launch "$1" "$data/$1/haproxy.log" "$(command -v haproxy || say /usr/sbin/haproxy)" -db -C "$folder" -f haproxy.cfg
+  wait_for "$1" 30 port_in_use "$port"
+}
+
 urls_postgres() { say "postgres://bench@127.0.0.1:$pg_port/postgres"; }
 
 mongod=$root/.build/mongodb/bin/mongod

@@ -41,7 +41,7 @@ export interface Way {
   urls: string[];
   /** Whether reads must show every acknowledged write. Otherwise they are the driver's default. */
   strong: boolean;
-  /** For DynamoDB's API, a client of stores/dynamodb_clients.js. */
+  /** For DynamoDB's API, a client of stores/dynamodb_clients.js. For PostgreSQL, `pg` or `postgresjs`. */
   client: string;
   /** For PostgreSQL and Valkey, the connections of this process. */
   pool: number;

@@ -77,15 +77,17 @@ wait_for() {
 
 # ------------------------------------------------------------------- Fastpath
 
-start_fastpath() {
+start_fastpath() { start_fastpath_as fastpath; }
+# start_fastpath_as STORE [OPTION...]: the name begins with "fastpath". The options are those of cluster/up.
+start_fastpath_as() {
   local i
   base=$next_port
   for ((i = 0; i < 33; i++)); do
     port_in_use $((base + i)) && { base=$((base + i + 1)); i=-1; }
   done
   next_port=$((base + 40)) fastpath_port=$base
-  "$root/cluster/up" --manual-splits --data "$data/fastpath" --base-port "$base" --groups "${groups:?}" --bin "$bin" \
-    >"$data/fastpath.log" || { cat "$data/fastpath.log" >&2; die "Fastpath does not serve"; }
+  "$root/cluster/up" --manual-splits --data "$data/$1" --base-port "$base" --groups "${groups:?}" --bin "$bin" "${@:2}" \
+    >"$data/$1.log" || { cat "$data/$1.log" >&2; die "Fastpath does not serve"; }
 }
 fastpath_nodes=3
 processes_fastpath() {
@@ -389,7 +391,7 @@ thaw() {
 stop_store() {
   local store=$1 pid deadline
   for pid in $(processes "$store" | tac); do kill -CONT "$pid" 2>/dev/null || true; done
-  [[ $store != fastpath ]] || "$root/cluster/down" --data "$data/fastpath" --wipe >/dev/null || true
+  [[ $store != fastpath* ]] || "$root/cluster/down" --data "$data/$store" --wipe >/dev/null || true
   for pid in ${roots[$store]:-}; do
     # QUIT is PostgreSQL's immediate shutdown.
     kill "-$([[ $store == postgres ]] && say QUIT || say TERM)" "$pid" 2>/dev/null || true

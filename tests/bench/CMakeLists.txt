@@ -15,7 +15,7 @@ if(FASTPATH_BENCH)
   add_test(NAME bench_application COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/application_test.py)
   set_tests_properties(bench_application PROPERTIES TIMEOUT 1800 LABELS "slow;rocksdb"
                        ENVIRONMENT "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>")
-  fastpath_needs(bench_application PROGRAMS fastpath-fsync-rate PACKAGES nodejs-24 postgres)
+  fastpath_needs(bench_application PROGRAMS fastpath-fsync-rate PACKAGES nodejs-24 postgres haproxy)
 
   add_test(NAME bench_year COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/year_test.py)
   set_tests_properties(bench_year PROPERTIES TIMEOUT 2400 LABELS "slow;rocksdb" ENVIRONMENT "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>")

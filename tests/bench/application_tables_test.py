@@ -5,11 +5,13 @@ import json
 import math
 import pathlib
 import sys
+import types
 import unittest
+from unittest import mock
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "bench"))
 from application_ledger import torn_sales, wrong_rows  # noqa: E402
-from application_runs import check_answers, highest_rate  # noqa: E402
+from application_runs import Store, check_answers, highest_rate, measure  # noqa: E402
 from application_tables import Result, tables  # noqa: E402
 from application_tallies import Run  # noqa: E402
 
@@ -59,6 +61,23 @@ class Tables(unittest.TestCase):
             "| ours | 50 (1.00) | 90 (1.00) | 1,000 (1.00) | 200 (1.00) | none | 3 of 200 |",
             "| theirs, pool of 8 | 300 (6.00) | 360 (4.00) | 250 (0.25) | 50 (0.25) | none | 0 of 400 |",
             "| x | none found | 0 (0.00) |  |  | 5 Timeout |  |"])
+
+    def test_stores_alternate_and_python_has_no_open_loop(self) -> None:
+        def run_of(store: Store, way: object, workload: str, seconds: float, rate: float = 0, in_flight: int = 64) -> Run:
+            if not rate and in_flight == 64:
+                peaks.append(store.name)
+            return run(100 * len(peaks), read=tally({100 * in_flight: 1}))
+
+        peaks: list[str] = []
+        options = types.SimpleNamespace(items=1, processes=0, data=pathlib.Path("absent"), clients=["pydriver"], sql=[], rounds=2, steps=0,
+                                        seconds=1, rate=1)
+        with mock.patch.object(Store, "run", run_of):
+            text = tables(measure([Store(name, "", "", options) for name in ("fastpath-1", "mongodb")], "C", options))
+        self.assertEqual(peaks, ["fastpath-1", "mongodb", "mongodb"] * 2)
+        _, equal, lone, _, rounds = text.split("\n\n")
+        self.assertNotIn("pydriver", equal)
+        self.assertIn("| fastpath-1, pydriver | 0.10 (1.00) |", lone)
+        self.assertIn("| mongodb | 200 (2.00); 500 (1.25) | 0 |", rounds)
 
 
 class Checks(unittest.TestCase):

@@ -1,26 +1,44 @@
-// PostgreSQL's primary, through node-postgres. Each call is one prepared statement.
+// PostgreSQL's primary, through node-postgres or Postgres.js. Each call is one prepared statement.
 'use strict';
 
 const { Pool } = require('pg');
+const { default: postgres } = require('postgres');
 
 const { FIELDS, STOCK, TABLES, lastOfPartition } = require('../records');
 
 /** @import { Store, Table, Way } from '../store' */
+/** @typedef {{rows(text: string, values: any[]): Promise<any[]>, end(): Promise<void>}} Client */
+
+/** @param {Way} way @returns {Client} */
+function nodePostgres(way) {
+  const pool = new Pool({ connectionString: way.urls[0], max: way.pool, idleTimeoutMillis: 0 });
+  /** @type {Map<string, string>} The prepared statements' names, by their text. */
+  const names = new Map();
+  return {
+    async rows(text, values) {
+      if (!names.has(text)) names.set(text, `s${names.size}`);
+      return (await pool.query({ name: names.get(text), text, values })).rows;
+    },
+    end: () => pool.end(),
+  };
+}
+
+/** It pipelines when all its connections are busy. @param {Way} way @returns {Client} */
+function postgresJs(way) {
+  const sql = postgres(way.urls[0], { max: way.pool });
+  return { rows: (text, values) => sql.unsafe(text, values, { prepare: true }), end: () => sql.end() };
+}
 
 /** @implements {Store} */
 class PostgresStore {
-  /** @type {Map<string, string>} The prepared statements' names, by their text. */
-  #names = new Map();
-
-  /** @param {Way} way */
-  constructor(way) {
-    this.pool = new Pool({ connectionString: way.urls[0], max: way.pool, idleTimeoutMillis: 0 });
+  /** @param {Client} client */
+  constructor(client) {
+    this.client = client;
   }
 
   /** @param {string} text @param {unknown[]} values */
-  async #rows(text, ...values) {
-    if (!this.#names.has(text)) this.#names.set(text, `s${this.#names.size}`);
-    return (await this.pool.query({ name: this.#names.get(text), text, values })).rows;
+  #rows(text, ...values) {
+    return this.client.rows(text, values);
   }
 
   /** @param {string} text @param {unknown[]} values @returns {Promise<number>} */
@@ -32,9 +50,9 @@ class PostgresStore {
     for (const table of TABLES) {
       const columns = ['k text PRIMARY KEY', 'n integer NOT NULL', ...FIELDS[table].map((field) => `${field} text`)];
       // The free part of each page keeps updates out of the indexes.
-      await this.pool.query(`CREATE TABLE ${table} (${columns}) WITH (fillfactor = 80)`);
+      await this.#rows(`CREATE TABLE ${table} (${columns}) WITH (fillfactor = 80)`);
     }
-    await this.pool.query('CREATE INDEX ON proposals (author, published) INCLUDE (k, title)');
+    await this.#rows('CREATE INDEX ON proposals (author, published) INCLUDE (k, title)');
   }
 
   /** @type {Store['fill']} */
@@ -43,8 +61,8 @@ class PostgresStore {
   }
 
   async settle() {
-    await this.pool.query('VACUUM ANALYZE items, proposals, products');
-    await this.pool.query('CHECKPOINT');
+    await this.#rows('VACUUM ANALYZE items, proposals, products');
+    await this.#rows('CHECKPOINT');
   }
 
   /** @param {Table} table */
@@ -52,9 +70,8 @@ class PostgresStore {
     yield* await this.#rows(`SELECT k, n FROM ${table}`);
   }
 
-  close() {
-    return this.pool.end();
-  }
+  /** The connections stay for this client's next turn, with their prepared statements and plans. */
+  async close() {}
 
   /** @type {Store['get']} */
   async get(table, k) {
@@ -96,5 +113,14 @@ class PostgresStore {
   }
 }
 
+/** @type {Record<string, {pool: number, client: Client}>} */
+const kept = {};
+
 /** @param {Way} way */
-exports.connect = async (way) => new PostgresStore(way);
+exports.connect = async (way) => {
+  if (kept[way.client]?.pool !== way.pool) {
+    await kept[way.client]?.client.end();
+    kept[way.client] = { pool: way.pool, client: way.client === 'postgresjs' ? postgresJs(way) : nodePostgres(way) };
+  }
+  return new PostgresStore(kept[way.client].client);
+};
