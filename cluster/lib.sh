@@ -52,7 +52,7 @@ quietly() {
 # share_objects FOLDER: with ccache, builds below it share compiled objects with this user's other builds.
 share_objects() {
   export CCACHE_BASEDIR=$1 CCACHE_NOHASHDIR=1
-  export CCACHE_DEPEND=1 # Otherwise ccache runs the preprocessor before each compiler.
+  # Not CCACHE_DEPEND: a unit names its sources by absolute paths, so only its preprocessed text is the same everywhere.
   export CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime
 }
 
