@@ -6,11 +6,11 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "client/internal/addresses.h"
 #include "client/internal/answers.h"
 #include "client/internal/batch.h"
 #include "client/internal/floor.h"
 #include "client/internal/impl.h"
+#include "client/internal/io/addresses.h"
 #include "client/internal/io/key_watch.h"
 #include "client/internal/io/tls/context.h"
 #include "client/internal/loop.h"

@@ -9,8 +9,8 @@
 
 #include "client/client.h"
 #include "client/fork.h"
-#include "client/internal/call_watch.h"
 #include "client/internal/core.h"
+#include "client/internal/io/call_watch.h"
 #include "client/internal/io/once_set.h"
 #include "client/internal/loop.h"
 #include "client/internal/micros.h"

@@ -1,4 +1,4 @@
-#include "client/internal/call_watch.h"
+#include "client/internal/io/call_watch.h"
 
 #include <algorithm>
 #include <utility>

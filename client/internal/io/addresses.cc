@@ -1,4 +1,4 @@
-#include "client/internal/addresses.h"
+#include "client/internal/io/addresses.h"
 
 #include <algorithm>
 #include <cstdlib>
