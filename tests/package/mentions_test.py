@@ -34,7 +34,8 @@ FOREIGN = {"--force-new-cluster", "LeadingKeys", "NullMetricsFactory", "PodTopol
            "orders_v2", "seed_N", "gateway.keys", "fastpathd ready", "DeleteObject", "GetObject", "ListBucket",
            "PutObject", "KMSMasterKeyArn", "kms_key_arn", "ReplicationLatency", "global_table_witness",
            "BatchSize", "BisectBatchOnFunctionError", "FilterCriteria", "MaximumBatchingWindowInSeconds",
-           "MaximumRecordAgeInSeconds", "MaximumRetryAttempts", "ReportBatchItemFailures", "SCHED_BATCH"}
+           "MaximumRecordAgeInSeconds", "MaximumRetryAttempts", "ReportBatchItemFailures", "SCHED_BATCH",
+           "CRYPTO_set_mem_functions"}
 
 
 @functools.cache
