@@ -19,7 +19,11 @@ namespace fastpath::client {
 namespace internal {
 
 struct StandaloneAsio {
+#ifdef ASIO_HAS_CO_AWAIT
   using DefaultToken = ::asio::use_awaitable_t<>;
+#else
+  struct DefaultToken;  // This asio knows no coroutines with this compiler, so pass a token.
+#endif
 
   template <class Token, class T>
   static auto Initiate(std::remove_reference_t<Token>& token, Operation<T> call) {

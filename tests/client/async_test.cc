@@ -1,5 +1,11 @@
 // Calls in a program's own asio. It is compiled for standalone asio and, with WITH_BOOST, for
 // Boost's.
+#ifdef __clang__  // Older versions of asio do not notice its coroutines.
+#define ASIO_HAS_CO_AWAIT 1
+#define ASIO_HAS_STD_COROUTINE 1
+#define BOOST_ASIO_HAS_CO_AWAIT 1
+#define BOOST_ASIO_HAS_STD_COROUTINE 1
+#endif
 #ifdef WITH_BOOST
 #include "client/boost_asio.h"
 namespace asio = boost::asio;
