@@ -328,6 +328,8 @@ std::map<uint32_t, Micros> Core::Probe(Micros period) {
   std::map<std::string, int> unanswered;  // A replaced node and its successor have one address.
   std::map<uint32_t, Micros> silent;
   if (stopped_) return silent;
+  // Without a map the core reaches no node at all. The id 0 stands for that.
+  if (!routing_.known()) return {{0, links_.Probe(links_.At(options_.endpoints.front())) * period}};
   for (const auto& [node, address] : std::map(routing_.addresses())) {
     const auto [known, added] = unanswered.try_emplace(address);
     if (added) known->second = links_.Probe(links_.At(address));

@@ -174,8 +174,9 @@ void Health::Shed() {
 
 // ---------------------------------------------------------------------- reach
 
+// A gateway that gets no map from its own node reports the id 0, and reaches nobody.
 Micros Health::SilenceOf(raft::NodeId node) const {
-  const auto found = silent_us_.find(node);
+  const auto found = silent_us_.find(silent_us_.contains(0) ? 0 : node);
   return found == silent_us_.end() ? 0 : found->second;
 }
 
@@ -256,7 +257,8 @@ void Health::Describe(api::StatusResult& status) const {
   }
   headroom_.Describe(status);
   for (const auto& [node, silence] : silent_us_) {
-    if (MissesClientPort(node)) status.add_missed_client_ports(node);
+    if (MissesClientPort(node))
+      status.add_missed_client_ports(node != 0 ? node : env_.identity->node);
   }
 }
 

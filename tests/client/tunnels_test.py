@@ -37,7 +37,8 @@ class Tunnels(nodes.Case):
             output(self.through(tunnel, *put(key)))
         output(self.through(tunnel, "item", "delete", "items", "--key", '{"id":"0"}'))
         self.assertEqual((keys_in(remote), keys_in(laptop)), (4, 1))
-        self.assertEqual(remote.http("gateway", None, "GET", "/healthz")[0], 503, "its gateway dials the advertised address")
+        eventually("its gateway, which dials the advertised address, is unhealthy",
+                   lambda: remote.http("gateway", None, "GET", "/healthz")[0] == 503)
 
     def test_several_nodes_take_a_map_of_addresses_also_with_tls(self):
         port = nodes.support.free_ports(1)
