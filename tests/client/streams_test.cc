@@ -570,9 +570,9 @@ TEST(Subscribing, AWorkerThatGivesAwayItsLastOpenShardLearnsOfTheEnd) {
   std::function<void(Result<StreamBatch>)> handle = [&](Result<StreamBatch> batch) {
     if (!batch.ok() || (ended = batch->end)) return;
     feed->Done(batch->shard, batch->ticket);
-    feed->Next(handle);
+    feed->Next(handle, nullptr);
   };
-  feed->Next(handle);
+  feed->Next(handle, nullptr);
   world.RunFor(3 * kSecond);
   EXPECT_FALSE(ended);
   feed->Remove(2);
