@@ -154,12 +154,24 @@ class Client::Impl {
     return internal::CallWatch::IfNeeded(*loop_, on_call_, name, trace);
   }
 
+  // A batch's result is ok although items have failed. Metrics must not take that for a success.
+  static const Failure* FailureOfItems(const BatchWriteAnswer& batch) {
+    const auto& left = batch.unknown.empty() ? batch.unprocessed : batch.unknown;
+    return left.empty() ? nullptr : &left.front().why;
+  }
+  static const Failure* FailureOfItems(const BatchGetAnswer& batch) {
+    return batch.unprocessed.empty() ? nullptr : &batch.unprocessed.front().why;
+  }
+  static const Failure* FailureOfItems(const auto& /*other*/) { return nullptr; }
+
   // The callback may begin the next step of a longer call, which has the same limit.
   template <class T>
   static void Deliver(const internal::CallWatch* watch, typename Operation<T>::Callback& callback,
                       Result<T>&& result) {
     if (watch == nullptr) return callback(std::move(result));
-    watch->Report(result.outcome(), result.code());
+    const Failure* failure = result.ok() ? FailureOfItems(*result) : &result.failure();
+    failure == nullptr ? watch->Report(Outcome::kOk, api::OK)
+                       : watch->Report(failure->outcome, failure->code);
     const internal::LimitScope scope(watch->limit());
     callback(std::move(result));
   }

@@ -114,6 +114,14 @@ TEST_F(Limits, AStopMayRaceWithTheClientsEnd) {
   EXPECT_EQ(ended, 200);
 }
 
+TEST_F(Limits, TheHookReportsABatchByItsFailedItems) {
+  const std::jthread stopper = StopAtAWrite();
+  WriteBatch batch;
+  batch.Delete(Key("things", "a"));
+  EXPECT_EQ(client->BatchWrite(batch).StopOn(stop.get_token()).Wait().value().unknown.size(), 1u);
+  EXPECT_THAT(TakeReports(), ElementsAre("BatchWrite things unknown CANCELLED tries=1 node=1 "));
+}
+
 TEST_F(Limits, TheHookReportsEachCallOnce) {
   server.Intercept([refusals = 2](const api::Request&, api::Reply& reply) mutable {
     if (refusals-- > 0) reply.set_code(api::OVERLOADED);
