@@ -97,7 +97,13 @@ absl::StatusOr<std::vector<std::string>> EndpointsOfOneCluster(const Options& op
     PrintNote(absl::StrCat("warning: ", endpoint,
                            " is left out, and may be of another cluster: ", map.message()));
   }
-  return clusters.begin()->second;
+  // The client must know of the silent endpoints, since a lone node may have lost its disk.
+  std::vector<std::string> chosen = clusters.begin()->second;
+  if (maps.at(chosen[0])->nodes_size() > 1) return chosen;
+  for (const std::string& endpoint : endpoints) {
+    if (!maps.contains(endpoint)) chosen.push_back(endpoint);
+  }
+  return chosen;
 }
 
 }  // namespace fastpath::client::cli

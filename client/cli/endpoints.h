@@ -13,7 +13,7 @@ namespace fastpath::client::cli {
 
 // Asks all endpoints at once, and returns those that are known to be of one cluster. If there is
 // only one, or none answers within a second, returns them all. FailedPrecondition: they are of
-// several clusters.
+// several clusters. Beside a cluster of one node, it also returns the silent endpoints.
 absl::StatusOr<std::vector<std::string>> EndpointsOfOneCluster(const Options& options);
 
 }  // namespace fastpath::client::cli

@@ -22,6 +22,20 @@ constexpr char kHowToMap[] =
     "If it is reached through a tunnel or a forwarded port, give ADVERTISED=HOST:PORT in "
     "FASTPATH_ADDRESSES, --addresses or Options::addresses";
 
+// Why an endpoint that has given no map may still have the right cluster. Empty: nothing suggests
+// it.
+std::string DoubtAboutLoneNode(const Options& options, Links& links, const std::string& warning) {
+  for (const std::string& endpoint : options.endpoints) {
+    const Link& other = links.At(endpoint);
+    if (other.alone) continue;
+    if (!warning.empty()) return warning;
+    if (other.refused_key && options.access_key.empty()) {
+      return absl::StrCat("this lone node requires no access key, unlike ", endpoint);
+    }
+  }
+  return "";
+}
+
 }  // namespace
 
 void Core::OnGreeting(Link& link, const api::Reply& reply, bool asked_for_map) {
@@ -38,8 +52,10 @@ void Core::OnGreeting(Link& link, const api::Reply& reply, bool asked_for_map) {
     return links_.Reject(link, std::string(ours.message()));
   }
   if (!routing_.known()) {
-    if (map.nodes_size() == 1 && AwaitsOtherEndpoints(link)) {
-      return links_.GreetAgain(link, kLoneNodePause_us);
+    if (map.nodes_size() == 1 && options_.cluster_id.empty()) {
+      if (AwaitsOtherEndpoints(link)) return links_.GreetAgain(link, kLoneNodePause_us);
+      const std::string doubt = DoubtAboutLoneNode(options_, links_, reply.message());
+      if (!doubt.empty()) return links_.Reject(link, doubt + ". To use it, give no other endpoint");
     }
     routing_.Install(map).IgnoreError();
     LearnTime(reply.log_time(), link.heard_at,

@@ -58,6 +58,12 @@ void NodeAdmin::KnownMap(uint64_t newer_than, ReplyDone& done) const {
   if (newer_than == 0 || directory_->version() > newer_than) {
     *reply.mutable_map() = directory_->Compose();
     fastpath::UseIds(*reply.mutable_map());
+    // This warning keeps new clients away, also while the other cluster pauses (client/DESIGN.md).
+    constexpr Micros kWarnsFor_us = 60'000'000;
+    if (reply.map().nodes_size() == 1 &&
+        env_.transport->foreign_calls().Recent(env_.clock->Monotonic() - kWarnsFor_us)) {
+      reply.set_message("another cluster calls this lone node, so it may have lost its disk");
+    }
   }
   // This node's own clock may be wrong. A group's log time follows the median of its replicas'
   // clocks.

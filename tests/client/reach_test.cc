@@ -136,6 +136,15 @@ TEST_P(Reach, ANewClientPrefersItsOtherEndpointsToALoneNode) {
   EXPECT_EQ(CallsAt(3), 0u);
 }
 
+TEST_P(Reach, ALoneNodeIsNoWayAroundTheKeysOfTheOtherEndpoints) {
+  MakeForeign(3);
+  world.node(1).refuses_key = world.node(2).refuses_key = true;
+  for (int i = 0; i < 12; ++i) {
+    Start();
+    EXPECT_EQ(Put().reply.code(), api::UNAUTHENTICATED);
+  }
+}
+
 TEST_P(Reach, ALoneNodeServesIfTheOtherEndpointsAreDownOrSilent) {
   world.map = OfOneNode(world.map);
   world.Crash(2);

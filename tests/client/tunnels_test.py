@@ -3,6 +3,7 @@
 import contextlib
 import os
 import shutil
+import signal
 import socket
 import subprocess
 import unittest
@@ -75,6 +76,19 @@ class Tunnels(nodes.Case):
             self.assertIn("Item", second.dynamodb(None, "GetItem", TableName="items", Key={"id": {"S": "before"}}))
         self.assertEqual((keys_in(third), keys_in(wiped)), (41, 0))
         eventually("status names it", lambda: "a node of another cluster" in third.fastpath("cluster", "status").stderr)
+
+    def test_a_new_client_avoids_a_wiped_node_while_its_cluster_pauses(self):
+        wiped, other = self.cluster([{}] * 2)
+        nodes.support.suspend(other.process.pid)
+        wiped.kill()
+        shutil.rmtree(wiped.folder / "data")
+        output(wiped.start().ready().fastpath("table", "create", "items", "--partition-key", "id:S"))
+        other.process.send_signal(signal.SIGCONT)
+        wiped.logs("another_cluster_calls")
+        nodes.support.suspend(other.process.pid)
+        both = f"{wiped.address('client')},{other.address('client')}"
+        self.assertEqual(self.through(both, *put("lost"), timeout=3).returncode, 4)
+        self.assertEqual(keys_in(wiped), 0)
 
     def test_a_silent_first_address_does_not_hide_the_others(self):
         if subprocess.run(["unshare", "-rm", "true"], check=False, capture_output=True).returncode != 0:
