@@ -10,6 +10,7 @@
 #include "client/internal/core.h"
 #include "client/internal/micros.h"
 #include "client/internal/op.h"
+#include "client/internal/replaced.h"
 
 namespace fastpath::client::internal {
 namespace {
@@ -195,6 +196,14 @@ void Core::NoteUnreached(Op& op, const Link& link, std::string_view why) {
 
 // A follower's redirect may be the last error, while the cause is the way to the leader.
 std::string Core::LastErrorOf(Op& op) {
+  if (!op.last_error.empty() && routing_.known()) {
+    const std::vector<Link*> all = AllLinks(ports_.clock->Monotonic());
+    const auto foreign = std::ranges::find_if(
+        all, [](const Link* link) { return link->error.starts_with(kForeignNode); });
+    if (foreign != all.end() && std::ranges::all_of(all, &Link::failed_to_open)) {
+      return absl::StrCat(kOnlyOtherCluster, "; ", (*foreign)->address, ": ", (*foreign)->error);
+    }
+  }
   if (op.state == Op::State::kDial && routing_.known()) {
     const Link& link = *op.link;
     NoteUnreached(op, link, link.failed_to_open ? link.error : "no answer yet");

@@ -2,8 +2,10 @@
 
 #include <algorithm>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/internal/operations.h"
+#include "client/internal/replaced.h"
 #include "client/walk/blocking_walk.h"
 #include "partition/model/history.h"
 #include "partition/protocol/group_id.h"
@@ -126,6 +128,12 @@ void Feed::Fail(Failure failure) {
   if (failure.code == api::SHUTTING_DOWN) closed_ = true;
   // After an undone split, no group answers for the shards of its halves.
   if (failure.code == api::DEADLINE) CheckHistory();
+  // The client never reads from a recovered cluster, so no page could tell of this gap.
+  if (!options_.accept_gaps && !seen_.empty() &&
+      absl::StrContains(failure.message, kOnlyOtherCluster)) {
+    failure.code = api::TRIMMED;
+    absl::StrAppend(&failure.message, ". ", model::kOtherStreamAdvice);
+  }
   failure.outcome = Outcome::kRefused;  // The caller only reads.
   for (auto& done : std::exchange(waiting_for_start_, {})) done(failure);
   failure_ = std::move(failure);
