@@ -64,7 +64,8 @@ class PageTest(unittest.TestCase):
                                   "| python |  | 2,000 (1.00) | 600 (1.00) | 300 (1.00) |",
                                   "| postgres, pool of 8 | none found | 6,543 (3.10) | 120 (0.20) | 95 (0.31) |"])
         self.assertEqual(list(page.application(self.folder))[2:],
-                         ["| mix | python |  | 0.20/0.90 | 2,000 | 600 | 300 |", "| mix | postgres | 0.50/failed |  | 6,540 | 120 | 95.0 |"])
+                         ["| mix | python |  | 0.20/0.90 | 2,000 | 600 | 300 |",
+                          "| mix | postgres | 0.50/failed |  | 6,540 | 120 | 95.0 |"])
 
     def test_an_item_is_compared_with_sql_on_the_same_servers(self):
         for side, pages, cores, lag_ns in (("sql-alone", 5000, 1.5, 0), ("sql-standbys", 4000, 1.6, 0),

@@ -101,7 +101,8 @@ class Tunnels(nodes.Case):
             with socket.create_server(("127.0.0.1", port), backlog=0 if drops_packets else 64), socket.socket() as filler:
                 filler.connect(("127.0.0.1", port))
                 output(run("unshare", "-rm", "sh", "-c", 'mount --bind "$0" /etc/hosts && exec "$@"', hosts, BIN / "fastpath",
-                           "--endpoints", f"twice.test:{port}", "--timeout", "60", "table", "list", env={**os.environ, "RESOLV_MULTI": "on"}))
+                           "--endpoints", f"twice.test:{port}", "--timeout", "60", "table", "list",
+                           env={**os.environ, "RESOLV_MULTI": "on"}))
 
 
 if __name__ == "__main__":
