@@ -120,12 +120,12 @@ class Fetched(Case):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        cls.configure(FETCHED, "-DFASTPATH_REPOSITORY=ON", "-DCMAKE_CXX_COMPILER_LAUNCHER=nice")
+        cls.configure(FETCHED, "-DFASTPATH_REPOSITORY=ON", "-DCMAKE_CXX_COMPILER_LAUNCHER=env")
 
     def test_the_host_keeps_its_settings_and_headers(self):
         self.assertFalse((self.build / "compile_commands.json").exists())
         commands = run("ninja", "-C", self.build, "-t", "commands", "fastpath_client")
-        self.assertRegex(commands, r"(?m)^nice .* -fno-exceptions .* -fexceptions ")
+        self.assertRegex(commands, r"(?m)^env .* -fno-exceptions .* -fexceptions ")
         self.assertNotRegex(commands, "ccache |ASIO_DISABLE_EPOLL|visibility=hidden")
         self.compile("--target", GUEST)
 
