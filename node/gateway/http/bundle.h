@@ -22,7 +22,7 @@ namespace fastpath::node::gateway {
 inline constexpr std::string_view kBundleTarget = "DynamoDB_20120810.FastpathBundle";
 inline constexpr size_t kBundleLimitCalls = 128;
 inline constexpr size_t kBundleLimitBytes = 256u << 10;
-inline constexpr size_t kBundleIdLimitBytes = 64;  // Of an invocation or a trace.
+inline constexpr size_t kBundleIdLimitBytes = 64;  // The longest invocation id or trace id.
 
 // The targets are literals. All other texts lie in the request's body.
 using Bundle = std::vector<SdkCall>;

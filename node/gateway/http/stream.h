@@ -144,7 +144,7 @@ class HttpStream {
 
   std::deque<Slot> slots_;
   uint64_t first_slot_ = 0;               // Number of the first.
-  size_t further_calls_ = 0;              // Of the slots' bundles, besides the first of each.
+  size_t further_calls_ = 0;              // The slots' bundled calls, less one for each bundle.
   std::unique_ptr<BodyEncoder> encoder_;  // For the first slot's body, or null.
   std::deque<std::string> out_;
   size_t out_sent_ = 0;  // Of out_'s first.
