@@ -7,7 +7,7 @@ import sys
 
 MIXES = {"postgres": "PostgreSQL alone", "standbys": "PostgreSQL, synchronous standby",
          "redis": "PostgreSQL and Redis, cache-aside",
-         "repository": "repository", "tokens": "repository, reads with tokens"}
+         "repository": "repository", "tokens": "repository, reads with tokens", "uncached": "repository, caches off"}
 
 
 def values(work: str, field: str) -> list[int]:

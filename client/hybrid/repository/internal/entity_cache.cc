@@ -38,37 +38,64 @@ EntityCache::EntityCache(Stores& stores, const Mapping& mapping, size_t number)
     : stores_(stores),
       mapping_(mapping),
       prefix_(absl::StrCat(number, "/")),
+      worth_(stores.Now()),
       item_rates_(stores.options.stale_share),
       row_rates_(stores.options.stale_share) {}
 
-EntityCache::~EntityCache() {
-  if (!ended_.valid()) return;
-  reader_->Close();
-  ended_.wait();
-}
+EntityCache::~EntityCache() { StopReading(); }
 
 Done EntityCache::Follow(const api::Table& table) {
   if (!enabled()) return client::Nothing();
   if (!table.has_stream() || table.stream().closed()) {
     if (Done opened = OpenStream(stores_.fastpath, table.name()); !opened.ok()) return opened;
   }
+  OpenReader();
+  const auto started = reader_->Started().Wait();
+  if (!started.ok()) return ErrorOfRead(started.failure());
+  StartReading();
+  return client::Nothing();
+}
+
+void EntityCache::Review() {
+  if (!reader_) return;
+  if (!worth_.Judge({hits_, misses_, records_}, stores_.Now())) {
+    resumed_at_ = Instant::max();
+    StopReading();
+  } else if (!ended_.valid()) {
+    OpenReader();
+    StartReading();
+  } else if (paused() && reader_->CaughtUpAt() != client::StreamReader::kNever) {
+    changed_at_ = SteadyNow();  // An index may still lack a change that the reader has not seen.
+    resumed_at_ = stores_.Now();
+  }
+}
+
+void EntityCache::OpenReader() {
   client::TimeSource time = client::SystemTime();
   time.monotonic = [clock = stores_.options.clock] {
     return MicrosOf(clock ? clock() : SteadyNow());
   };
-  reader_.emplace(stores_.streams ? *stores_.streams : stores_.fastpath, table.name(),
+  const std::lock_guard lock(reader_mutex_);
+  reader_.emplace(stores_.streams ? *stores_.streams : stores_.fastpath, mapping_.into,
                   client::ReaderOptions().KeysOnly().AcceptGaps(),
                   std::make_shared<client::LogClock>(std::move(time)));
-  const auto started = reader_->Started().Wait();
-  if (!started.ok()) return ErrorOfRead(started.failure());
+}
+
+void EntityCache::StartReading() {
+  end_ = {};
   ended_ = end_.get_future();
   ReadNext();
-  return client::Nothing();
+}
+
+void EntityCache::StopReading() {
+  if (!ended_.valid()) return;
+  reader_->Close();
+  ended_.get();
 }
 
 void EntityCache::ReadNext() {
   reader_->Next().Then([this](client::Result<client::StreamBatch> batch) {
-    // The promise moves out first, because the destructor goes on as soon as it is set.
+    // The promise moves out first, because StopReading goes on as soon as it is set.
     if (batch.code() == api::SHUTTING_DOWN) return std::promise(std::move(end_)).set_value();
     if (!batch.ok()) return ReadNext();
     if (batch->gap) {
@@ -81,6 +108,7 @@ void EntityCache::ReadNext() {
 }
 
 void EntityCache::NoteChanges(const std::vector<client::StreamRecord>& records) {
+  records_ += records.size();
   const Instant now = stores_.Now();
   const ChangeRates::Seconds delay = StreamDelay(now);
   for (const client::StreamRecord& record : records) {
@@ -151,11 +179,13 @@ std::string EntityCache::KeyOf(const client::Key& key) const {
 }
 
 std::chrono::microseconds EntityCache::Lag(Instant now) const {
-  if (!reader_) return {};
+  const std::shared_lock lock(reader_mutex_);
+  if (!reader_ || paused()) return {};
   return std::chrono::microseconds(std::max<int64_t>(0, MicrosOf(now) - reader_->CaughtUpAt()));
 }
 
 bool EntityCache::Fresh(const Cached& entry, const ReadOptions& options, Instant now) const {
+  if (entry.read_at <= resumed_at_.load()) return false;
   const CacheTimes& times = mapping_.cache;
   auto limit = entry.value == nullptr ? times.negative : times.slow;
   if (entry.brief || Lag(now) > kLagLimit) limit = std::min(limit, times.fast);

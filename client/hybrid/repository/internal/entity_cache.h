@@ -1,6 +1,7 @@
 // One mapping's part of the caches: decides which entries are fresh, and follows the change stream
 // of the mapping's table to drop those that other programs have changed. An entity is *hot*, and
-// gets no entry, while it changes so often that an entry would often be stale.
+// gets no entry, while it changes so often that an entry would often be stale. The whole cache
+// *pauses*, and reads no stream, while that costs more than it saves.
 //
 // Threads: any. Ownership: the stores and the mapping outlive it.
 #pragma once
@@ -8,7 +9,9 @@
 #include <algorithm>
 #include <array>
 #include <future>
+#include <shared_mutex>
 
+#include "client/hybrid/repository/internal/cache_worth.h"
 #include "client/hybrid/repository/internal/change_rates.h"
 #include "client/hybrid/repository/internal/stores.h"
 #include "client/streams/reader.h"
@@ -31,12 +34,17 @@ class EntityCache {
   ~EntityCache();
   // Opens the table's stream if it has none, and starts to follow it.
   Done Follow(const api::Table& table);
+  // Pauses or resumes the cache. After Follow, one thread calls it several times a second.
+  void Review();
+  // Counts a read. It is a hit if it has gained from the stream.
+  void CountRead(const ReadOptions& options, bool hit) const {
+    if (TakesEntries(options)) (hit ? hits_ : misses_).fetch_add(1, std::memory_order_relaxed);
+  }
 
   std::string KeyOf(const client::Key& key) const;
-  bool enabled() const { return mapping_.cache.slow.count() > 0; }
-  bool Allows(const ReadOptions& options) const {
-    return enabled() && !options.latest && (!options.max_age || options.max_age->count() > 0);
-  }
+  bool paused() const { return resumed_at_.load() == Instant::max(); }
+  bool enabled() const { return mapping_.cache.slow.count() > 0 && !paused(); }
+  bool Allows(const ReadOptions& options) const { return enabled() && TakesEntries(options); }
   bool Fresh(const Cached& entry, const ReadOptions& options, Instant now) const;
   std::chrono::microseconds Lag(Instant now) const;
 
@@ -65,8 +73,14 @@ class EntityCache {
  private:
   static constexpr size_t kPartitionCounters = 4096;
   static size_t CounterOf(const client::Value& partition);
+  static bool TakesEntries(const ReadOptions& options) {
+    return !options.latest && (!options.max_age || options.max_age->count() > 0);
+  }
   void PutToken(const std::string& name, Cache::Ticket ticket, const WriteToken& token);
   WriteToken FindToken(const std::string& name) const;
+  void OpenReader();
+  void StartReading();
+  void StopReading();
   void ReadNext();
   void NoteChanges(const std::vector<client::StreamRecord>& records);
   // Returns the keys in `item_rates_` of the entity, its partition and its table.
@@ -81,6 +95,13 @@ class EntityCache {
   Stores& stores_;
   const Mapping& mapping_;
   const std::string prefix_;
+  // Entries that were read until then may have missed changes. The maximum: the cache is paused.
+  std::atomic<Instant> resumed_at_{Instant::min()};
+  CacheWorth worth_;
+  mutable std::atomic<uint64_t> hits_{0};
+  mutable std::atomic<uint64_t> misses_{0};
+  std::atomic<uint64_t> records_{0};
+  mutable std::shared_mutex reader_mutex_;  // Keeps Lag apart from a change of `reader_`.
   std::optional<client::StreamReader> reader_;
   std::future<void> ended_;  // Of the loop of ReadNext.
   std::promise<void> end_;

@@ -94,13 +94,15 @@ Done EntityTypes::Open() {
     if (Done bound = Bind(*type, modes->Of(name).mode, postgres); !bound.ok()) return bound;
   }
   Adopt(*modes);
-  const bool needs_delay =
+  const bool adapts =
       stores_.options.stale_share < 1 &&
       absl::c_any_of(types_, [](const auto& named) { return named.second->cache.enabled(); });
   modes_.emplace(
       stores_.fastpath, pair, [this](const Modes& now) { Adopt(now); },
-      [this, needs_delay] {
-        if (needs_delay) ReadPairDelay(stores_);
+      [this, adapts] {
+        if (!adapts) return;
+        ReadPairDelay(stores_);
+        for (const auto& [name, type] : types_) type->cache.Review();
       },
       stores_.options.modes_every);
   for (const auto& [name, type] : types_) type->modes = &*modes_;
@@ -171,6 +173,8 @@ std::string EntityTypes::MetricsText() const {
   of_caches("cache_entries", "Stored entries.", &Cache::Usage::entries);
   of_caches("cache_waiting", "Calls that wait for another call's read.", &Cache::Usage::waiting);
   of_caches("cache_evictions_total", "Entries dropped for room.", &Cache::Usage::evictions);
+  metric("cache_paused", "1 while the entity is not cached, since its changes outnumber its hits.");
+  for (const auto& [entity, type] : types_) value(type->cache.paused(), {{"entity", entity}});
   metric("stream_lag_seconds", "The caches may have missed the changes of this time.");
   for (const auto& [entity, type] : types_) {
     value(std::chrono::duration<double>(type->cache.Lag(stores_.Now())).count(),

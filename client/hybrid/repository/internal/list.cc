@@ -156,6 +156,7 @@ Expected<PagePtr> ListEntities(Request& request, const client::QueryOptions& que
       cache.Allows(options) && options.after.entity.empty()
           ? request.stores.queries.Get(QueryKey(request, query), request.until, accept, read)
           : read();
+  cache.CountRead(options, request.store == Store::kCache);
   if (!entry.ok()) return entry.error();
   return std::static_pointer_cast<const EntityPage>(std::move(entry->value));
 }

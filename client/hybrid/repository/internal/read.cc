@@ -214,6 +214,7 @@ std::optional<EntityPtr> FindEntity(Stores& stores, const EntityType& type, cons
       type.cache.KeyOf(key),
       [&](const Cached& entry) { return Serves(type, entry, after, options, now); });
   if (!found) return std::nullopt;
+  type.cache.CountRead(options, true);
   return std::static_pointer_cast<const Entity>(std::move(found->value));
 }
 
@@ -237,6 +238,7 @@ Expected<EntityPtr> ReadEntity(Request& request, const WriteToken& after,
   if (heat == Heat::kRow && entry.is(ErrorClass::kDeadline) && SteadyNow() < request.until) {
     entry = Load(request, after, options.latest, Heat::kItem).Run();
   }
+  type.cache.CountRead(options, request.store == Store::kCache || heat == Heat::kRow);
   if (!entry.ok()) return entry.error();
   return std::static_pointer_cast<const Entity>(std::move(entry->value));
 }

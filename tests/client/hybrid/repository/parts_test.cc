@@ -1,5 +1,6 @@
 // The cache, tokens and metrics, without servers.
 #include "client/hybrid/repository/cache.h"
+#include "client/hybrid/repository/internal/cache_worth.h"
 #include "client/hybrid/repository/internal/change_rates.h"
 #include "tests/client/hybrid/repository/servers.h"
 
@@ -132,6 +133,28 @@ TEST(RepositoryChangeRates, KeepsFastKeysWithinItsLimit) {
   for (size_t i = 0; i < ChangeRates::kKeysLimit + 10; ++i) rates.Note(absl::StrCat(i), last, 1ms);
   EXPECT_LE(rates.size(), ChangeRates::kKeysLimit);
   EXPECT_GT(rates.Rate("k", last, 1ms), 8);
+}
+
+TEST(RepositoryCacheWorth, PausesOnlyWhileChangesCostMoreThanHitsSave) {
+  using repository::CacheWorth;
+  Instant now;
+  CacheWorth worth(now);
+  CacheWorth::Counts total;
+  const auto caches_after = [&](std::chrono::seconds time, CacheWorth::Counts each_second) {
+    total.hits += each_second.hits * time.count();
+    total.misses += each_second.misses * time.count();
+    total.changes += each_second.changes * time.count();
+    return worth.Judge(total, now += time);
+  };
+  EXPECT_TRUE(caches_after(3s, {.changes = 100}));
+  EXPECT_TRUE(caches_after(3s, {.hits = 500, .changes = 500}));
+  EXPECT_TRUE(caches_after(3s, {.misses = 1000, .changes = 500})) << "it is filling";
+  EXPECT_TRUE(caches_after(2s, {.hits = 400, .misses = 400, .changes = 500}));
+  EXPECT_FALSE(caches_after(1s, {.hits = 400, .misses = 400, .changes = 500}));
+  EXPECT_FALSE(caches_after(27s, {.misses = 800}));
+  EXPECT_TRUE(caches_after(3s, {.misses = 800})) << "it tries again";
+  EXPECT_FALSE(caches_after(3s, {.changes = 500}));
+  EXPECT_TRUE(caches_after(3s, {.misses = 1000})) << "the reads have grown";
 }
 
 TEST(RepositoryToken, TravelsAsText) {

@@ -146,6 +146,33 @@ TEST(Reads, ASlowQueryDoesNotKeepEntitiesOutOfTheCache) {
     EXPECT_EQ(Must(app->Query("proposals", 9004)).store, Store::kFastpath);
 }
 
+TEST(Reads, ACacheThatHasPausedServesNoEntryOfBefore) {
+  Process app("notes");
+  const Key key = app.Insert("notes", 9010);
+  const Key busy = app.Insert("notes", 9011);
+  const auto listed = [&] { return Must(app->Query("notes", 9010)).page->entities.at(0); };
+  app.AwaitRead(key, "title", "first from cache");
+  EXPECT_EQ(listed()->Text("title"), "first");
+  InThreads(16, [&](int) {
+    for (int i = 0; i < 25; ++i) Must(app->fastpath().Increment(busy, "views"));
+  });
+  PassBetweenChanges(app, "notes");
+  app.passed = 3s;
+  Eventually("a pause", [&] { return app.HasMetric("cache_paused{entity=\"notes\"} 1"); });
+  EXPECT_EQ(app.Read(key, "title"), "first from fastpath");
+  app.Sql("UPDATE notes SET title = 'missed' WHERE id = 9010");
+  app.AwaitItem(key, "missed");
+
+  app.passed = 33s;
+  Eventually("its end", [&] { return app.HasMetric("cache_paused{entity=\"notes\"} 0"); });
+  app.passed = 33s + 1ms;
+  EXPECT_EQ(app.Read(key, "title"), "missed from fastpath");
+  EXPECT_EQ(app.Read(key, "title"), "missed from cache");
+  EXPECT_EQ(listed()->Text("title"), "missed");
+  app.Sql("UPDATE notes SET title = 'followed' WHERE id = 9010");
+  app.AwaitRead(key, "title", "followed from cache");
+}
+
 // Changes a note until reads go to its row. Then its item catches up, with the title "hot".
 void HeatNote(Process& app, int id) {
   const Key key("notes", id);
