@@ -32,10 +32,6 @@ class WriteBatch {
   using Write = std::variant<PutItem, Key>;
 
   WriteBatch& Put(std::string table, Item item);
-  template <internal::fields::Struct T>
-  WriteBatch& Put(std::string table, const T& object) {
-    return Put(std::move(table), internal::fields::WriteStruct(object));
-  }
   WriteBatch& Delete(Key key);
   const std::vector<Write>& writes() const { return writes_; }
 

@@ -20,7 +20,7 @@ struct CallReport {
   int tries = 0;
   uint32_t node = 0;  // The node that got the last of them. 0: none, or not known.
   std::chrono::microseconds duration{0};  // It includes all waiting in the client.
-  std::string_view trace_id;              // See TraceScope.
+  std::string_view trace_id;              // See TraceScope and Operation::Traced.
 };
 
 }  // namespace fastpath::client

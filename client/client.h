@@ -164,18 +164,14 @@ class Client {
   // --- items
   Operation<WriteAnswer> Put(std::string table, const Item& item, PutOptions options = {});
   Operation<GetAnswer> Get(const Key& key, GetOptions options = {});
-  // The same for a struct with FASTPATH_FIELDS (client/fields.h).
-  template <internal::fields::Struct T>
-  Operation<WriteAnswer> Put(std::string table, const T& object, PutOptions options = {}) {
-    return Put(std::move(table), internal::fields::WriteStruct(object), std::move(options));
-  }
+  // Reads the item as a struct (client/fields.h). An overload of Get would break `&Client::Get`.
   // Empty: there is no such item. INVALID: the item is no T, and the message names the attribute.
   template <class T>
-  Operation<std::optional<T>> Get(const Key& key, GetOptions options = {}) {
+  Operation<std::optional<T>> GetAs(const Key& key, GetOptions options = {}) {
     return Get(key, std::move(options)).Map([](const auto& got) -> Result<std::optional<T>> {
       if (!got.ok()) return got.failure();
       if (!got->item) return std::optional<T>();
-      Result<T> object = got->item->template As<T>();
+      Result<T> object = internal::ReadFetched<T>(*got->item);
       if (!object.ok()) return object.failure();
       return std::optional<T>(std::move(*object));
     });

@@ -3,8 +3,8 @@
 //   struct Book { std::string id; int64_t stock; std::optional<std::string> note; };
 //   FASTPATH_FIELDS(Book, id, stock, note);
 //
-// Only the macro is for programs. They convert with Item::Get, Client::Put, Client::Get and the
-// functions of client/values.h. Thread-safe: no state.
+// Only the macro is for programs. They convert with Item::Get, Client::GetAs and the functions of
+// client/values.h. Thread-safe: no state.
 #pragma once
 
 #include <chrono>

@@ -58,7 +58,7 @@ class [[nodiscard]] ItemRange {
       } else if constexpr (std::same_as<T, Item>) {
         current_.emplace(std::move(items_[next_++]));
       } else {
-        current_.emplace(items_[next_++].template As<T>());
+        current_.emplace(internal::ReadFetched<T>(items_[next_++]));
       }
     }
     return current_;

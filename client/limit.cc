@@ -23,6 +23,13 @@ LimitPtr NewLimit(std::stop_token stop, std::chrono::steady_clock::time_point un
   limit->stop = std::move(stop);
   limit->until = until;
   limit->outer = LimitScope::Current();
+  if (limit->outer != nullptr) limit->trace = limit->outer->trace;
+  return limit;
+}
+
+LimitPtr NewTraceLimit(std::string trace) {
+  LimitPtr limit = NewLimit({}, std::chrono::steady_clock::time_point::max());
+  limit->trace = std::move(trace);
   return limit;
 }
 

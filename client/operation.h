@@ -3,8 +3,7 @@
 //
 //   client.Get(key).Then([](Result<GetAnswer> r) {...});   // callback
 //   Result<GetAnswer> r = client.Get(key).Wait();          // blocking
-//   Result<GetAnswer> r = co_await client.Get(key);        // client/task.h; for asio see
-//   client/asio.h
+//   Result<GetAnswer> r = co_await client.Get(key);        // client/task.h, client/asio.h
 //
 // GCC 12 compiles no braced list of objects inside a co_await expression: build
 // items before it.
@@ -23,6 +22,7 @@
 #include <mutex>
 #include <optional>
 #include <stop_token>
+#include <string>
 #include <type_traits>
 #include <utility>
 
@@ -83,6 +83,12 @@ class [[nodiscard]] Operation {
   template <class Rep, class Period>
   Operation Within(std::chrono::duration<Rep, Period> time) && {
     return std::move(*this).Limited([time] { return internal::NewTimeLimit(time); });
+  }
+
+  // The same call with this trace id, also for its inner steps. Coroutines use it in place of a
+  // TraceScope, which belongs to a thread.
+  Operation Traced(std::string id) && {
+    return std::move(*this).Limited([id = std::move(id)] { return internal::NewTraceLimit(id); });
   }
 
   // The same call with another result: `convert` takes a Result<T> and returns a Result<U>. It runs

@@ -39,6 +39,7 @@ struct Failure {
   api::Code code = api::UNKNOWN;
   std::string message;
   // CONDITION_FAILED, if asked for: the item that failed the condition.
+  // INVALID of GetAs and Items: the item that does not fit the type.
   std::optional<model::Item> item;
   // CONDITION_FAILED, if asked for: what the try cost.
   std::optional<api::Capacity> capacity;

@@ -3,7 +3,8 @@
 //
 //   const TraceScope scope("4bf92f3577b34da6a3ce929d0e0e4736");
 //
-// Threads: a scope ends on the thread that made it, so it must not span a co_await.
+// Threads: a scope ends on the thread that made it, so it must not span a co_await. Coroutines use
+// Operation::Traced.
 #pragma once
 
 #include <string>

@@ -51,10 +51,6 @@ struct OnlyIf {
 class TransactWrite {
  public:
   TransactWrite& Put(std::string table, const Item& item, OnlyIf only_if = {});
-  template <internal::fields::Struct T>
-  TransactWrite& Put(std::string table, const T& object, OnlyIf only_if = {}) {
-    return Put(std::move(table), internal::fields::WriteStruct(object), std::move(only_if));
-  }
   TransactWrite& Update(const Key& key, const client::Update& update, OnlyIf only_if = {});
   TransactWrite& Delete(const Key& key, OnlyIf only_if = {});
   // Checks the item without changing it. Nothing else can change it during the transaction.

@@ -42,3 +42,17 @@ struct TypedRead {
 };
 
 }  // namespace fastpath::model
+
+namespace fastpath::client::internal {
+
+// Reads an item that the program has not seen. So a failure carries the item, with its key.
+template <class T>
+Result<T> ReadFetched(const model::Item& item) {
+  Result<T> object = item.As<T>();
+  if (object.ok()) return object;
+  Failure failure = object.failure();
+  failure.item = item;
+  return failure;
+}
+
+}  // namespace fastpath::client::internal

@@ -1,7 +1,7 @@
 // Makes stored values of C++ values. client/VALUES.md has the table of types.
 //
-//   Update().Set("rating", Double(4.5)).Set("address", ToValue(address)).Add("tags",
-//   StringSet(tags))
+//   Update().Set("rating", Double(4.5)).Set("address", ToValue(address))
+//   client.Put("books", ToItem(book))
 //
 // Thread-safe: no state.
 #pragma once

@@ -386,7 +386,7 @@ void Core::Wake(Op& op, Micros now) {
   if (now >= op.deadline) {
     LeaveSilent(op, now);
     GiveUp(op.id, api::DEADLINE,
-           absl::StrCat("no answer within ", (op.deadline - op.started) / 1000, " ms"));
+           absl::StrCat("no answer within ", (op.deadline - op.started + 999) / 1000, " ms"));
     return;
   }
   if (op.fresh_until != 0 && now >= op.fresh_until) return FreshReadTimedOut(op, now);

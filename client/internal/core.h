@@ -143,7 +143,7 @@ class Core {
   // sent.
   void WatchPauses() { pauses_.Tick(ports_.clock->Monotonic()); }
   // Asks every node for a sign of life. Returns for how long each has given none, if it is called
-  // once in each `period`.
+  // once in each `period`. Without a map, the id 0 stands for all nodes.
   std::map<uint32_t, Micros> Probe(Micros period);
   // `tell` gets the caller's access key whenever a reply has `repeated_id`.
   void OnRepeatedId(std::function<void(const std::string&)> tell) {

@@ -51,6 +51,7 @@ class Client::Impl {
           if (owner->process_.inherited()) return callback(Closed(internal::kUsedAfterFork));
           call->callback = std::move(callback);
           call->watch = owner->Watch(name, call->trace);
+          if (call->watch) call->trace = call->watch->trace();
           absl::AnyInvocable<void()> rest;
           call->rest = block ? &rest : nullptr;
           owner->Run(block, [call = std::move(call)](internal::Core* core, End end) mutable {

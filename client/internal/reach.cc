@@ -158,7 +158,10 @@ bool Core::LeadsElsewhere(Link& link, uint32_t node, Op& op) {
   // rightly answers at the address of the node that it has replaced.
   const std::string* others = routing_.AddressOf(link.node);
   if (at_its_address && others != nullptr && *others != link.address) {
-    absl::StrAppend(&op.unreached, in_node_ ? "" : ". ", in_node_ ? "" : kHowToMap);
+    const bool given = std::ranges::any_of(
+        options_.addresses, [&](const auto& entry) { return entry.second == link.address; });
+    const char* advice = given ? "The map of addresses gives it for the wrong node" : kHowToMap;
+    if (!in_node_) absl::StrAppend(&op.unreached, ". ", advice);
     links_.BreakSoon(link, absl::StrCat("node ", link.node, " answers in place of node ", node));
   }
   return true;

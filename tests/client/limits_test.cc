@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <chrono>
+#include <future>
 #include <latch>
 #include <stop_token>
 #include <thread>
@@ -120,6 +121,20 @@ TEST_F(Limits, TheHookReportsABatchByItsFailedItems) {
   batch.Delete(Key("things", "a"));
   EXPECT_EQ(client->BatchWrite(batch).StopOn(stop.get_token()).Wait().value().unknown.size(), 1u);
   EXPECT_THAT(TakeReports(), ElementsAre("BatchWrite things unknown CANCELLED tries=1 node=1 "));
+}
+
+TEST_F(Limits, ATraceIdReachesTheNodeAndStaysWithItsCall) {
+  server.Intercept([](const api::Request& request, api::Reply& reply) {
+    if (request.trace() == "own") reply.set_code(api::INVALID);
+    return reply.code() != api::OK;
+  });
+  std::promise<void> ended;
+  Put().Within(std::chrono::minutes(1)).Traced("own").Then([&](const auto&) {
+    Get().Then([&](const auto&) { ended.set_value(); });
+  });
+  ended.get_future().wait();
+  EXPECT_THAT(TakeReports(), ElementsAre("Put things refused INVALID tries=1 node=1 own",
+                                         "Get things ok OK tries=1 node=1 "));
 }
 
 TEST_F(Limits, TheHookReportsEachCallOnce) {

@@ -215,6 +215,16 @@ INSTANTIATE_TEST_SUITE_P(NodesNameTheirOrigin, Reach, ::testing::Bool());
 
 class NamedNodes : public Reach {};
 
+TEST_P(NamedNodes, ASwappedMapOfAddressesIsNamedAsTheCause) {
+  OpenTunnels();
+  Start(
+      {.endpoints = {"tunnel:3"}, .addresses = {{"node1:1", "tunnel:2"}, {"node2:1", "tunnel:1"}}});
+  api::Request digest;
+  digest.mutable_digest();
+  EXPECT_THAT(Await(CallCore(world, *core, digest, Target::Node(1))).reply.message(),
+              HasSubstr("The map of addresses gives it for the wrong node"));
+}
+
 TEST_P(NamedNodes, AStaleNameThatLeadsToAnotherNodeIsDialledAgain) {
   std::swap(world.node(1).address, world.node(2).address);
   Start();

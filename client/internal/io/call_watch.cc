@@ -16,7 +16,7 @@ std::unique_ptr<CallWatch> CallWatch::IfNeeded(Loop& loop, const Hook& hook, con
   watch->loop_ = &loop;
   watch->hook_ = reported ? &hook : nullptr;
   watch->operation_ = operation;
-  watch->trace_ = trace;
+  watch->trace_ = limit != nullptr && !limit->trace.empty() ? limit->trace : trace;
   watch->limit_ = std::move(limit);
   return watch;
 }

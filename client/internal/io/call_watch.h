@@ -30,6 +30,7 @@ class CallWatch {
   void End();
   void Report(Outcome outcome, api::Code code) const noexcept;
   const LimitPtr& limit() const { return limit_; }
+  const std::string& trace() const { return trace_; }
 
  private:
   Loop* loop_ = nullptr;

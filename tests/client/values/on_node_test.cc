@@ -7,6 +7,7 @@
 #include <chrono>
 #include <cmath>
 #include <cstdlib>
+#include <functional>
 #include <future>
 #include <iostream>
 #include <ranges>
@@ -38,7 +39,7 @@ class OnNode : public ::testing::Test {
     ASSERT_NE(std::getenv("FASTPATH_ENDPOINTS"), nullptr) << "run on_node_test.sh";
     client.EnsureTable(Definition().Ttl("expires")).Wait().value();
     WriteBatch rows;
-    for (int n = 1; n <= 5; ++n) rows.Put(table, Row{"a", n, 0.5});
+    for (int n = 1; n <= 5; ++n) rows.Put(table, ToItem(Row{"a", n, 0.5}));
     ASSERT_TRUE(client.BatchWrite(rows).Wait().value().unprocessed.empty());
   }
 
@@ -71,24 +72,34 @@ TEST_F(OnNode, TheManualsExamplesWork) {
 }
 
 Task<double> WeightOf(Client& client, Key key) {
-  const auto row = co_await client.Get<Row>(key);
+  const auto row = co_await client.GetAs<Row>(key);
   co_return row.value().value().weight;
 }
 
 TEST_F(OnNode, StructsAreWrittenAndRead) {
   const Key key(table, "b", 1);
-  EXPECT_FALSE(client.Get<Row>(key).Wait().value());
-  const TransactWrite create = TransactWrite().Put(table, Row{"b", 1, 0.1}, AttrNotExists("id"));
+  EXPECT_FALSE(client.GetAs<Row>(key).Wait().value());
+  const TransactWrite create =
+      TransactWrite().Put(table, ToItem(Row{"b", 1, 0.1}), AttrNotExists("id"));
   client.TransactWrite(create).Wait().value();
   EXPECT_EQ(client.TransactWrite(create).Wait().code(), api::TRANSACTION_CANCELLED);
-  EXPECT_EQ(client.Put(table, Row{"b", 1, 9}, AttrNotExists("id")).Wait().code(),
+  EXPECT_EQ(client.Put(table, ToItem(Row{"b", 1, 9}), AttrNotExists("id")).Wait().code(),
             api::CONDITION_FAILED);
   EXPECT_EQ(WeightOf(client, key).Wait(), 0.1);
   EXPECT_EQ(client.Increment(key, "count", 7).Wait().value().As<int>().value(), 7);
   client.Update(key, Update().Set("weight", nullptr)).Wait().value();
-  EXPECT_EQ(client.Get<Row>(key).Wait().message(),
+  EXPECT_EQ(client.GetAs<Row>(key).Wait().message(),
             R"(attribute "weight" has the type NULL, not N)");
-  EXPECT_EQ(client.Get<Row>(Key("missing", "b")).Wait().code(), api::TABLE_NOT_FOUND);
+  EXPECT_EQ(client.GetAs<Row>(Key("missing", "b")).Wait().code(), api::TABLE_NOT_FOUND);
+}
+
+// Bindings for other languages take these addresses, which an overload would make ambiguous.
+TEST_F(OnNode, MethodsHaveOneAddressEach) {
+  const Item item = ToItem(Row{"c", 1, 2});
+  EXPECT_TRUE(std::invoke(&Client::Put, client, table, item, PutOptions()).Wait().ok());
+  EXPECT_EQ(std::invoke(&Client::Get, client, Key(table, "c", 1), GetOptions()).Wait()->item, item);
+  static_assert(std::is_member_function_pointer_v<decltype(&WriteBatch::Put)>);
+  static_assert(std::is_member_function_pointer_v<decltype(&TransactWrite::Put)>);
 }
 
 TEST_F(OnNode, ATimePointExpiresAnItem) {
@@ -97,7 +108,7 @@ TEST_F(OnNode, ATimePointExpiresAnItem) {
   const Key key(table, "a", 1);
   client.Update(key, Update().Set("expires", now + hour)).Wait().value();
   client.Update(key, Update().Set("expires", now - hour), Attr("expires") > now).Wait().value();
-  EXPECT_FALSE(client.Get<Row>(key).Wait().value());
+  EXPECT_FALSE(client.GetAs<Row>(key).Wait().value());
 }
 
 TEST_F(OnNode, ADoubleThatIsNoNumberIsRefusedEverywhere) {
@@ -108,7 +119,7 @@ TEST_F(OnNode, ADoubleThatIsNoNumberIsRefusedEverywhere) {
     return result.message();
   };
   for (const double bad : {std::nan(""), -HUGE_VAL, 1e126, 1e-131}) {
-    const Row row{"a", 1, bad};
+    const Item row = ToItem(Row{"a", 1, bad});
     for (const std::string& message :
          {refusal(client.Put(table, row)), refusal(client.BatchWrite(WriteBatch().Put(table, row))),
           refusal(client.TransactWrite(TransactWrite().Put(table, row))),
@@ -129,7 +140,7 @@ TEST_F(OnNode, ADoubleThatIsNoNumberIsRefusedEverywhere) {
 }
 
 TEST_F(OnNode, ItemsCrossPages) {
-  client.Put(table, Row{"b", 6, 1}).Wait().value();
+  client.Put(table, ToItem(Row{"b", 6, 1})).Wait().value();
   EXPECT_THAT(Numbers(Items<Row>(client, table, "a", QueryOptions().Limit(2))),
               ElementsAre(1, 2, 3, 4, 5));
   EXPECT_THAT(Numbers(Items<Row>(client, table, "a", SortKey() > 3)), ElementsAre(4, 5));
@@ -146,6 +157,8 @@ TEST_F(OnNode, ItemsGoOnAfterAWrongItemAndEndWithAFailedPage) {
   for (const Result<Row>& row : Items<Row>(client, table, "a", QueryOptions().Limit(3))) {
     if (codes.empty()) client.DeleteTable(table).Wait().value();
     codes.push_back(row.code());
+    if (row.code() != api::INVALID) continue;
+    EXPECT_EQ(row.failure().item.value().Get<int>("n").value(), 2);
   }
   EXPECT_THAT(codes, ElementsAre(api::OK, api::INVALID, api::OK, api::TABLE_NOT_FOUND));
 }
