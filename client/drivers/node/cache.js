@@ -3,18 +3,18 @@
 // an eviction also keeps the flight's answer out.
 'use strict';
 
-const { setImmediate: nextTurn } = require('node:timers/promises');
 const { Call } = require('./call');
-const { nowMs } = require('./clock');
+const { inNextTurn, nowMs } = require('./clock');
 
 /** @import { CacheOptions } from './index.d.ts' */
 /** @import { Route } from './sdk/link' */
 /** @import { Json } from './sdk/values' */
 /** @import { Answer } from './wire/try' */
-/** @typedef {{output: Promise<Json>, stop: AbortController, waiters: number}} Flight */
+/** @typedef {{output: Promise<Json>, stop: AbortController, waiters: number, shared?: Promise<unknown>}} Flight */
 /** @typedef {{slot: string, key: string, untilMs: number, bytes: number, flight?: Flight, answer?: Answer}} Entry */
 
 const HITS_PER_TURN = 256; // Without a pause, a loop that polls an item would stop all timers and sockets.
+const SHARE_LIMIT_MS = 1000; // A read may hang on a dead connection. After so long, the other gets make their own.
 const ENTRY_BYTES = 600; // An entry's objects and headers. Its texts count with two bytes for each character.
 
 /** Equal for all spellings of a key's value, plain or typed. Close numbers may share it. @param {any} value @returns {string | undefined} */
@@ -107,31 +107,47 @@ class TableCache {
   }
 }
 
+/** @param {Call} get @param {AbortSignal} [signal] */
+function strongRead(get, signal) {
+  const read = new Call(get.link, get.plan, { ...get.parameters, ConsistentRead: true }, false, signal);
+  read.traceHeaders = get.traceHeaders;
+  return read;
+}
+
+/** Ends with the flight, or when it has kept other gets waiting for too long. @param {Flight} flight */
+function share(flight) {
+  return flight.shared ??= new Promise((resolve, reject) => {
+    const timer = setTimeout(resolve, SHARE_LIMIT_MS);
+    flight.output.then(resolve, reject).finally(() => clearTimeout(timer));
+  });
+}
+
 /** @param {TableCache} table @param {Entry} entry @param {Call} get @param {Route} route @returns {Flight} */
 function startFlight(table, entry, get, route) {
   const stop = new AbortController();
-  const read = new Call(get.link, get.plan, { ...get.parameters, ConsistentRead: true }, false, stop.signal);
-  read.traceHeaders = get.traceHeaders;
+  const read = strongRead(get, stop.signal);
   const output = read.run(route);
   output.then(() => table.fill(entry, (get.answer = /** @type {Answer} */ (read.answer))), () => table.remove(entry));
   return { output, stop, waiters: 0 };
 }
 
-/** A flight ends early only if all its callers abort. @param {TableCache} table @param {Entry} entry @param {Flight} flight @param {Call} get */
-function waitFor(table, entry, flight, { signal, link }) {
+/** A flight ends early only if all its callers have left.
+ * @param {TableCache} table @param {Entry} entry @param {Flight} flight @param {Call} get @param {Promise<any>} end */
+async function waitFor(table, entry, flight, { signal, link }, end) {
   flight.waiters += 1;
-  if (!signal) return flight.output;
-  return new Promise((resolve, reject) => {
-    const abort = () => {
-      resolve(link.aborted(signal));
-      flight.waiters -= 1;
-      if (flight.waiters) return;
+  try {
+    return await (!signal ? end : new Promise((resolve, reject) => {
+      const abort = () => resolve(link.aborted(signal));
+      signal.addEventListener('abort', abort);
+      end.then(resolve, reject).finally(() => signal.removeEventListener('abort', abort));
+    }));
+  } finally {
+    flight.waiters -= 1;
+    if (!flight.waiters && !entry.answer) {
       table.remove(entry);
       flight.stop.abort();
-    };
-    signal.addEventListener('abort', abort);
-    flight.output.then(resolve, reject).finally(() => signal.removeEventListener('abort', abort));
-  });
+    }
+  }
 }
 
 class Cache {
@@ -173,19 +189,20 @@ class Cache {
     this.#route = route;
     const entry = table.entryOf(Key);
     if (!entry) return call.run(route);
-    if (entry.answer || entry.flight) return this.#hit(table, entry, call);
+    if (entry.answer || entry.flight) return this.#hit(table, entry, call, route);
     entry.flight = startFlight(table, entry, call, route);
-    return waitFor(table, entry, entry.flight, call);
+    return waitFor(table, entry, entry.flight, call, entry.flight.output);
   }
 
-  /** Each caller gets its own objects. @param {TableCache} table @param {Entry} entry @param {Call} get */
-  async #hit(table, entry, get) {
-    if (entry.flight) await waitFor(table, entry, entry.flight, get);
-    const answer = /** @type {Answer} */ (entry.answer);
+  /** Each caller gets its own objects. @param {TableCache} table @param {Entry} entry @param {Call} get @param {Route} route */
+  async #hit(table, entry, get, route) {
+    if (entry.flight) await waitFor(table, entry, entry.flight, get, share(entry.flight));
+    const { answer } = entry;
+    if (!answer) return strongRead(get, get.signal).run(route);
     const output = get.plan.decode(answer) ?? await get.plan.decodeBySdk(answer);
     output.$metadata.attempts = output.$metadata.totalRetryDelay = 0;
     this.hits += 1;
-    if (this.hits % HITS_PER_TURN === 0) await nextTurn();
+    if (this.hits % HITS_PER_TURN === 0) await new Promise((resolve) => inNextTurn(() => resolve(undefined)));
     return output;
   }
 

@@ -15,6 +15,8 @@ const { Try } = require('./wire/try');
 
 const RETRY_WRITES_MS = 60_000; // The cluster keeps a write's answer for 70 s.
 const ABORTED = Symbol('aborted');
+const KEY_REFUSED = /^(?:ExpiredToken|UnrecognizedClient)/;
+const NOT_RUN = /^(?:ExpiredToken|InvalidSignature|ProvisionedThroughputExceeded|RequestLimitExceeded|Throttling|UnrecognizedClient)/;
 
 class Call {
   tries = 0;
@@ -59,7 +61,7 @@ class Call {
 
   /** The SDK's retry middleware calls it. */
   async tryOnce() {
-    if (this.tries && !this.#inDoubt) this.#route = await this.link.refresh() ?? this.#route;
+    const keyIsCurrent = !this.tries || await this.#renewKey();
     const { signal, link, plan } = this;
     if (signal?.aborted) return link.aborted(signal);
     const { signer, transport } = /** @type {Route} */ (this.#route);
@@ -71,8 +73,9 @@ class Call {
     try {
       this.answer = await current.outcome;
       return { output: plan.decode(this.answer) ?? await plan.decodeBySdk(this.answer) };
-    } catch (error) {
+    } catch (/** @type {any} */ error) {
       if (signal && error === ABORTED) return link.aborted(signal);
+      if (!keyIsCurrent && KEY_REFUSED.test(error?.name)) throw new TooLate(); // This refusal would hide that the write may have run.
       if (error instanceof TooLate) this.tries -= 1;
       else this.#noteFailure(error, current);
       throw error;
@@ -86,10 +89,18 @@ class Call {
     if (this.id && this.retryUntilMs === Infinity) this.retryUntilMs = nowMs() + RETRY_WRITES_MS;
   }
 
+  /** Takes the client's current credentials, unless the write could then count twice. Returns false in that case. */
+  async #renewKey() {
+    const route = await (this.#inDoubt ? this.link.refresh().catch(() => undefined) : this.link.refresh());
+    if (!route || (this.#inDoubt && !this.#route?.signer.isSameCaller(route.signer))) return !this.#inDoubt;
+    this.#route = route;
+    return true;
+  }
+
   /** @param {any} error @param {Try} tried */
   #noteFailure(error, tried) {
     this.#lastError = error;
-    if (this.retryUntilMs < Infinity && !/^(?:ExpiredToken|InvalidSignature|UnrecognizedClient)/.test(error?.name)) this.#inDoubt = true;
+    if (this.retryUntilMs < Infinity && !NOT_RUN.test(error?.name)) this.#inDoubt = true;
     if (error?.$response) this.link.noteRefusal(error, tried);
   }
 }

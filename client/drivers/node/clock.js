@@ -1,7 +1,9 @@
 // A clock for ages. The monotonic clock may stand still while a Lambda is frozen, and the wall clock may be set back.
+// Also the turns of the event loop, which must go on under a test's fake timers.
 'use strict';
 
 const { performance } = require('node:perf_hooks');
+const { setImmediate } = require('node:timers');
 
 const JUMP_MS = 20; // Smaller differences between the clocks are rounding.
 
@@ -17,4 +19,17 @@ function nowMs() {
   return monotonic + jumpedMs;
 }
 
-module.exports = { nowMs };
+/** @param {() => void} callback */
+function afterMessage(callback) {
+  const { port1, port2 } = new (require('node:worker_threads').MessageChannel)();
+  port1.once('message', () => {
+    port1.close();
+    callback();
+  });
+  port2.postMessage(null);
+}
+
+/** A test may have faked the timers before it loaded the driver. @type {(callback: () => void) => void} */
+const inNextTurn = /new Immediate\(/.test(String(setImmediate)) ? setImmediate : afterMessage;
+
+module.exports = { inNextTurn, nowMs };

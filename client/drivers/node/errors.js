@@ -9,7 +9,7 @@ class TooManyCallsError extends Error {
   name = 'TooManyCallsError';
 }
 
-/** A retry was not sent, because the cluster may have forgotten the write's earlier tries. Callers never see it. */
+/** No retry can be recognised any more: the write is too old, or its credentials have ended. Callers get its last error instead. */
 class TooLate extends Error {}
 
 /** @param {string} message @param {object} [more] */

@@ -31,10 +31,9 @@ const KNOWN_SETTINGS = new Set([
 function checkHandler(handler, skipped) {
   const stock = Object.hasOwn(Object.getPrototypeOf(handler), 'resolveDefaultConfig') && handler.configProvider;
   if (!stock || isWrapped(handler.handle, /httpsAgent/)) throw new Error("its requestHandler is not the SDK's NodeHttpHandler");
-  if ([http, https].some(({ request }) => isWrapped(request, /ClientRequest(?:\(url, options, cb\)|, args\)|\(\.\.\.args\))/)) &&
-    !skipped.includes('http.request')) {
-    throw new Error('the function "http.request" of Node.js is wrapped');
-  }
+  const wrapped = isWrapped(Reflect.get(http.Agent.prototype, 'addRequest'), /freeSockets/) ||
+    [http, https].some(({ request }) => isWrapped(request, /ClientRequest(?:\(url, options, cb\)|, args\)|\(\.\.\.args\))/));
+  if (wrapped && !skipped.includes('http.request')) throw new Error('the function "http.request" of Node.js is wrapped');
 }
 
 /** @type {WeakMap<object, Set<net.Socket>>} */

@@ -11,8 +11,8 @@ const KNOWN = new Set([
   'getUserAgentMiddleware', 'hostHeaderMiddleware', 'httpAuthSchemeMiddleware', 'httpSigningMiddleware', 'loggerMiddleware',
   'recursionDetectionMiddleware', 'retryMiddleware', 'serializerMiddleware',
 ]);
-/** The SDK adds one of these last. Middleware that overrides the SDK's under the same name stands behind them. */
-const LAST = new Set(['recursionDetectionMiddleware', 'getUserAgentMiddleware']);
+/** The SDK adds one of these last, with this in its source. Middleware that overrides the SDK's under the same name stands behind them. */
+const LAST = new Map([['recursionDetectionMiddleware', /process\.env/], ['getUserAgentMiddleware', /defaultUserAgentProvider/]]);
 const EMPTY_METHOD = /^\w+\(\)\s*\{\s*\}$/;
 
 /** Unlike `identify`, it misses no middleware whose place depends on another stack. @param {Json} stack */
@@ -50,10 +50,13 @@ function checkHooks({ config, middlewareStack }, send, skipped) {
   middlewareNamed(entries, 'retryMiddleware');
   middlewareNamed(entries, 'recursionDetectionMiddleware');
   const last = entries.filter((entry) => isKnown(entry) && !entry.toMiddleware).at(-1)?.name ?? '';
-  if (!LAST.has(last) && !skipped.includes(last)) throw new Error(`its middleware "${last}" was replaced`);
+  const genuine = LAST.get(last)?.test(String(middlewareNamed(entries, last)));
+  if (!genuine && !skipped.includes(last)) throw new Error(`its middleware "${last}" was replaced`);
   if (isWrapped(send, /resolveMiddleware/) && !skipped.includes('send')) throw new Error('its method "send" is wrapped');
   const logs = [config.logger?.info, config.logger?.error].some((method) => method && !EMPTY_METHOD.test(String(method)));
   if (logs && !skipped.includes('loggerMiddleware')) throw new Error('it has a logger, which "loggerMiddleware" calls');
+  if (isWrapped(config.endpointProvider, /endpointParams[^]*logger:/)) throw new Error('it has its own endpointProvider');
+  if (isWrapped(config.signer, /signerConstructor/) || config.signerConstructor) throw new Error('it has its own signer');
   if (config.isClientEndpointDiscoveryEnabled) throw new Error('it sets endpointDiscoveryEnabled');
 }
 

@@ -8,12 +8,13 @@ const { Transport } = require('../wire/transport');
 const { checkHandler, networkOf } = require('./handler');
 const { changesOf, checkHooks, entriesOf, middlewareNamed } = require('./hooks');
 const { Plan, probe, sampleOf } = require('./plan');
-const { endpointOf, rehearse } = require('./rehearsal');
+const { endpointOf, rehearse, signedWith } = require('./rehearsal');
 const { REQUESTS } = require('./shapes');
 
 /** @import { Settings } from '../options' */
 /** @import { Headers } from '../wire/parser' */
 /** @import { Key } from '../wire/signer' */
+/** @import { Skew } from '../wire/transport' */
 /** @import { Try } from '../wire/try' */
 /** @import { Json } from './values' */
 /** @typedef {{operation: string, writes: boolean, plan?: Plan}} Kind A class of commands. Without a plan, they go to the SDK. */
@@ -29,7 +30,8 @@ const reasonOf = (error) => (error instanceof TypeError ? `its SDK has changed (
 /** @param {Json} client @param {Function} send */
 const partsOf = ({ config, middlewareStack }, send) => [
   send, http.request, https.request, middlewareStack, changesOf(middlewareStack).count, config.logger, config.region, config.signer,
-  config.requestHandler, config.requestHandler?.handle, config.requestHandler?.configProvider,
+  config.requestHandler, config.requestHandler?.handle, config.requestHandler?.configProvider, config.endpointProvider,
+  Reflect.get(http.Agent.prototype, 'addRequest'),
 ];
 
 class Link {
@@ -91,8 +93,8 @@ class Link {
    * It rejects with the SDK's error if the credentials, the region or the endpoint cannot be loaded.
    */
   refresh() {
-    const { credentials } = this.#client.config;
-    if (this.#refreshing && credentials === this.#provider) return this.#refreshing;
+    const { credentials, endpoint } = this.#client.config;
+    if (this.#refreshing && credentials === this.#provider) return endpoint ? this.#join(this.#refreshing) : this.#refreshing;
     this.#provider = credentials;
     const refreshing = (this.#refreshing = this.#load());
     const forget = () => {
@@ -145,32 +147,44 @@ class Link {
     const given = await config.endpoint?.();
     if (!this.route) {
       await config.region(); // Its error belongs to the call, and may pass.
-      // The credentials may have changed during a rehearsal that failed.
+      // The provider of credentials may have failed during the rehearsal.
       if (await this.#connect(key)) this.obstacle ??= await this.#connect(await config.credentials());
     }
-    if (given && !this.#isSameEndpoint(given)) this.obstacle ??= 'its endpoint changes from call to call';
+    if (given) this.#checkEndpoint(given);
     if (this.obstacle || !this.route) return undefined;
     if (!this.route.signer.has(key)) this.route = { ...this.route, signer: new Signer(key, this.route.signer.endpoint) };
     return this.route;
   }
 
+  /** Each call asks for the endpoint itself, since that may depend on the caller's context. @param {Promise<Route | undefined>} refreshing */
+  async #join(refreshing) {
+    this.#checkEndpoint(await this.#client.config.endpoint());
+    const route = await refreshing;
+    return this.obstacle ? undefined : route;
+  }
+
   /** @param {Json} given */
-  #isSameEndpoint({ protocol, hostname, port, path }) {
+  #checkEndpoint({ protocol, hostname, port, path }) {
     const address = `${protocol}//${hostname}:${port}${path}`;
     this.#address ||= address;
-    return address === this.#address;
+    if (address !== this.#address) this.obstacle ??= 'its endpoint changes from call to call';
   }
 
   /** Sets the route, or returns the obstacle. @param {Key} key @returns {Promise<string | undefined>} */
   async #connect(key) {
     const { config } = this.#client;
     try {
-      this.#request = await rehearse(this.#client);
+      this.#request = await signedWith(await rehearse(this.#client), config, key);
       const endpoint = endpointOf(this.#request, key);
       const network = await networkOf(config.requestHandler, endpoint);
       this.#correctsClock = !await config.disableClockSkewCorrection?.();
-      const clockOffsetMs = () => (this.#correctsClock && config.systemClockOffset) || 0;
-      this.route ??= { signer: new Signer(key, endpoint), transport: new Transport(endpoint, network, this.#settings.bundles, clockOffsetMs) };
+      /** @type {Skew} */
+      const skew = {
+        offsetMs: () => (this.#correctsClock && config.systemClockOffset) || 0,
+        noteSuccess: (headers, _requestSentAt) => this.#correctsClock &&
+          config.httpAuthSchemes[0].signer.successHandler?.({ statusCode: 200, headers }, { config, _requestSentAt }),
+      };
+      this.route ??= { signer: new Signer(key, endpoint), transport: new Transport(endpoint, network, this.#settings.bundles, skew) };
       return undefined;
     } catch (error) {
       return reasonOf(error);

@@ -37,6 +37,14 @@ function rehearse({ config, middlewareStack }) {
   });
 }
 
+/** Short-lived credentials are new at each load, so the SDK must sign again with known ones.
+ * @param {Json} request @param {Json} config @param {Key} key @returns {Promise<Json>} */
+async function signedWith(request, config, key) {
+  const { accessKeyId, secretAccessKey, sessionToken } = await config.credentials();
+  if (accessKeyId === key.accessKeyId && secretAccessKey === key.secretAccessKey && sessionToken === key.sessionToken) return request;
+  return Object.create(await config.signer(), { credentialProvider: { value: async () => key } }).sign(request);
+}
+
 /** Throws the reason if the driver would write or sign this request differently. @param {Json} request @param {Key} key @returns {Endpoint} */
 function endpointOf(request, key) {
   const headers = Object.fromEntries(Object.entries(request.headers).map(([name, value]) => [name.toLowerCase(), value]));
@@ -67,4 +75,4 @@ function endpointOf(request, key) {
   return endpoint;
 }
 
-module.exports = { endpointOf, rehearse };
+module.exports = { endpointOf, rehearse, signedWith };

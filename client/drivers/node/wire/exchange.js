@@ -39,6 +39,7 @@ function headersOf({ call, number }) {
 class Exchange {
   /** @type {{close(): void} | undefined} */
   connection;
+  #sentAtMs = 0;
   #status = 0;
   /** @type {Headers} */
   #headers = {};
@@ -68,13 +69,14 @@ class Exchange {
     const tries = (this.#tries = this.#tries.filter((each) => !each.ended));
     if (!tries.length) return undefined;
     this.#hasAbandoned = false;
-    const clockOffsetMs = this.#transport.clockOffsetMs();
+    const clockOffsetMs = this.#transport.skew.offsetMs();
+    this.#sentAtMs = Date.now();
     for (const each of tries) each.sent(clockOffsetMs);
     const [{ call, signer }] = tries;
     const [operation, body, headers] = tries.length === 1
       ? [call.operation, call.body, headersOf(tries[0])]
       : ['FastpathBundle', tries.map(lineOf).join(''), 'content-type:application/x-fastpath-bundle\r\n'];
-    return `${this.#transport.requestStart}${signer.headers(operation, body, Date.now() + clockOffsetMs)}${headers}` +
+    return `${this.#transport.requestStart}${signer.headers(operation, body, this.#sentAtMs + clockOffsetMs)}${headers}` +
       `content-length:${Buffer.byteLength(body)}\r\n\r\n${body}`;
   }
 
@@ -88,6 +90,7 @@ class Exchange {
   head(status, headers) {
     this.#status = status;
     this.#headers = headers;
+    if (status === 200 && headers.date) this.#transport.skew.noteSuccess(headers, this.#sentAtMs);
     this.#transport.noteAnnouncement(status, headers['fastpath-bundles']);
   }
 

@@ -36,6 +36,11 @@ class Signer {
     return key.accessKeyId === own.accessKeyId && key.secretAccessKey === own.secretAccessKey && key.sessionToken === own.sessionToken;
   }
 
+  /** Whether the cluster recognises a retry under the other's key. Another token may have another holder or other rights. @param {Signer} other */
+  isSameCaller(other) {
+    return this.accessKeyId === other.accessKeyId && this.#key.sessionToken === other.#key.sessionToken;
+  }
+
   /** Returns the signed header lines. @param {string} operation @param {string} body @param {number} timeMs */
   headers(operation, body, timeMs) {
     const second = Math.floor(timeMs / 1000);

@@ -1,9 +1,8 @@
 // The queues and connections for one endpoint. The tries of one turn of the event loop share bundles.
-// The option maxPending limits the queues, and the agent's maxSockets the connections.
+// The option maxPending limits the queues, and the agent's maxSockets the connections and the tries on them.
 'use strict';
 
-const { setImmediate } = require('node:timers'); // A test's fake timers replace the global one.
-const { nowMs } = require('../clock');
+const { inNextTurn, nowMs } = require('../clock');
 const { errorOfCall } = require('../errors');
 const { Connection } = require('./connection');
 const { Exchange } = require('./exchange');
@@ -11,12 +10,14 @@ const { Exchange } = require('./exchange');
 /** @import { Network } from '../sdk/handler' */
 /** @import { Endpoint } from '../sdk/rehearsal' */
 /** @import { Try } from './try' */
+/** @typedef {{offsetMs(): number, noteSuccess(headers: object, sentAtMs: number): void}} Skew The SDK's correction of its clock. */
 
 const BUNDLED = new Set(['GetItem', 'PutItem', 'UpdateItem', 'DeleteItem', 'Query', 'TransactGetItems', 'TransactWriteItems']);
 const MAX_BUNDLE_CALLS = 128;
 const MAX_BUNDLE_BYTES = 256 << 10;
 const MAX_BUNDLED_LENGTH = 16 << 10; // A longer request travels alone.
 const LINE_BYTES = 160; // At most, without the parameters.
+const TRIES_PER_SOCKET = 4; // On average. With a full bundle on each socket, one Promise.all would overload a node.
 const REFUSED_MS = 60_000; // How long no bundles are sent after a refusal.
 
 /** Removes the first tries that fit one request. @param {Set<Try>} queue @param {number} most */
@@ -26,7 +27,7 @@ function takeFrom(queue, most) {
   let bytes = 0;
   for (const each of queue) {
     bytes += LINE_BYTES + 3 * each.call.body.length; // UTF-8 has at most three bytes for a unit of UTF-16.
-    if (tries.length && (tries.length === most || bytes > MAX_BUNDLE_BYTES || each.signer !== tries[0].signer)) break;
+    if (tries.length && (tries.length >= most || bytes > MAX_BUNDLE_BYTES || each.signer !== tries[0].signer)) break;
     tries.push(each);
   }
   if (tries.length === queue.size) queue.clear();
@@ -47,11 +48,14 @@ class Transport {
   #scheduled = false;
   #announced = false;
   #singlyUntilMs;
+  /** How many more tries may leave the queues. */
+  #room;
 
-  /** @param {Endpoint} endpoint @param {Network} network @param {boolean} bundles @param {() => number} clockOffsetMs */
-  constructor(endpoint, network, bundles, clockOffsetMs) {
+  /** @param {Endpoint} endpoint @param {Network} network @param {boolean} bundles @param {Skew} skew */
+  constructor(endpoint, network, bundles, skew) {
     this.network = network;
-    this.clockOffsetMs = clockOffsetMs;
+    this.skew = skew;
+    this.#room = Math.max(MAX_BUNDLE_CALLS, TRIES_PER_SOCKET * network.maxConnections);
     this.requestStart = `POST ${endpoint.path} HTTP/1.1\r\nuser-agent:${endpoint.userAgent} fastpath-driver\r\n`;
     this.#singlyUntilMs = bundles ? 0 : Infinity;
   }
@@ -71,7 +75,8 @@ class Transport {
   /** Takes back the tries of a bundle that a server has refused. @param {Try[]} tries */
   sendSingly(tries) {
     this.#singlyUntilMs = nowMs() + REFUSED_MS;
-    for (const each of tries) each.holder = this.#singles.add(each);
+    for (const each of tries) Object.assign(each, { holder: this.#singles.add(each), onEnd: undefined });
+    this.#room += tries.length;
     this.#schedule();
   }
 
@@ -100,17 +105,24 @@ class Transport {
   #schedule() {
     if (this.#scheduled || !this.#waiting) return;
     this.#scheduled = true;
-    setImmediate(this.#flush);
+    inNextTurn(this.#flush);
   }
+
+  #makeRoom = () => {
+    this.#room += 1;
+    this.#schedule();
+  };
 
   /** The queues take turns, so that none starves while connections are scarce. */
   #flush = () => {
     this.#scheduled = false;
-    while (this.#waiting && (this.#idle.length || this.#connections < this.network.maxConnections)) {
+    while (this.#waiting && this.#room >= 1 && (this.#idle.length || this.#connections < this.network.maxConnections)) {
       this.#turn = (this.#turn + 1) % this.#queues.length;
       const queue = this.#queues[this.#turn];
       if (!queue.size) continue;
-      const tries = takeFrom(queue, queue !== this.#singles && this.bundles ? MAX_BUNDLE_CALLS : 1);
+      const tries = takeFrom(queue, queue !== this.#singles && this.bundles ? Math.min(MAX_BUNDLE_CALLS, this.#room) : 1);
+      this.#room -= tries.length;
+      for (const each of tries) each.onEnd = this.#makeRoom;
       try {
         this.#connection().start(new Exchange(tries, this));
       } catch (error) { // For example, the agent has an invalid certificate.

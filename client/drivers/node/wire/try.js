@@ -15,6 +15,8 @@ class Try {
   clockOffsetMs = 0;
   /** Its queue or its exchange. @type {{delete(each: Try): unknown} | undefined} */
   holder;
+  /** @type {(() => void) | undefined} */
+  onEnd;
   /** @type {((answer: Answer) => void) | undefined} */
   #resolve;
   /** @type {((error: unknown) => void) | undefined} */
@@ -73,6 +75,7 @@ class Try {
   }
 
   #end() {
+    if (!this.ended) this.onEnd?.();
     this.ended = true;
     this.holder = undefined;
     clearTimeout(this.#connectTimer);

@@ -2,6 +2,7 @@
 'use strict';
 
 const assert = require('node:assert/strict');
+const { setMaxListeners } = require('node:events');
 const net = require('node:net');
 const { it } = require('node:test');
 const { setImmediate: nextTurn } = require('node:timers/promises');
@@ -55,6 +56,32 @@ it('bundles keep their limits, reads travel apart from writes, and scans and lar
   assert.deepEqual(sizes(fake), [128, 3, 2, 1, 1, 1]);
   await gets(db, 20, '€'.repeat(10_000));
   assert.ok(fake.requests.length < 20 && fake.requests.every(({ body }) => Buffer.byteLength(body) <= 256 << 10));
+});
+
+it('a burst waits in the driver, as it does in the SDK', async (test) => {
+  const [fake, db] = await acquainted(test);
+  const stop = new AbortController();
+  setMaxListeners(0, stop.signal);
+  fake.answer = never;
+  const ends = Promise.allSettled(times(1000, (n) => db.delete(get(n), { abortSignal: stop.signal })));
+  await eventually(() => fake.calls.length >= 200);
+  stop.abort();
+  await ends;
+  assert.equal(fake.calls.length, 200);
+  fake.answer = echo;
+  await gets(db, 450);
+});
+
+it('timers that were faked before the import hold no call', async (test) => {
+  const { stdout } = await runNode('-e', `
+    require('node:timers').setImmediate = require('node:timers/promises').setImmediate = () => new Promise(() => {});
+    const client = new (require('@aws-sdk/client-dynamodb').DynamoDB)({ endpoint: '${(await gateway(test)).config.endpoint}' });
+    const db = require('fastpath-driver').accelerate(client, { required: true, cache: { things: { maxAgeMs: 1e6 } } });
+    (async () => {
+      for (let n = 0; n < 300; n += 1) await db.getItem({ TableName: 'things', Key: { id: { S: 'a' } } });
+      console.log('done');
+    })();`);
+  assert.equal(stdout, 'done\n');
 });
 
 it('calls with different keys share no bundle', async (test) => {

@@ -10,8 +10,15 @@ const { amount, counts, echo, eventually, fast, gateway, get, randomness, refusa
 
 const HOUR_MS = 3_600_000;
 
+// Gets wait for a shared read, however slow the machine is.
+function withoutTimeouts(test) {
+  const real = setTimeout;
+  test.mock.method(globalThis, 'setTimeout', (callback) => real(callback, HOUR_MS).unref());
+}
+
 // `misses(...ids)` gets the items in turn, and returns the ids for which it asked the gateway.
-async function cached(test, limits) {
+async function cached(test, limits, { patient = true } = {}) {
+  if (patient) withoutTimeouts(test);
   const fake = await gateway(test);
   const db = fast({ ...fake.config, maxAttempts: 1 }, { cache: { things: { maxAgeMs: HOUR_MS, ...limits } } });
   async function misses(...ids) {
@@ -142,6 +149,18 @@ for (const aborting of [1, 2]) {
     assert.deepEqual([await ends, await misses('a')], aborting === 1 ? [['AbortError', 'a'], []] : [['AbortError', 'AbortError'], ['a']]);
   });
 }
+
+it('a read that hangs does not hold the other gets of its item', async (test) => {
+  const { fake, db } = await cached(test, {}, { patient: false });
+  const first = db.get(get('a'));
+  const answer = await holdNext(fake);
+  for (let n = 0; n < 2; n += 1) {
+    assert.deepEqual((await db.get(get('a'), { abortSignal: AbortSignal.timeout(60_000) })).Item, { id: 'a' });
+  }
+  answer();
+  await first;
+  assert.deepEqual(fake.calls.map((call) => call.input.ConsistentRead), [true, true, true]);
+});
 
 it('a loop of hits lets the rest of the program run', async (test) => {
   const { db, misses } = await cached(test);

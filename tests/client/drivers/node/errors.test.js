@@ -117,6 +117,12 @@ it('a wrong clock is corrected', async (test) => {
   assert.equal((await alike(config)).output.$metadata.attempts, 2);
 });
 
+it('successes also correct the clock, so a drift fails no call', async (test) => {
+  const fake = await gateway(test, (call) => [...echo(call), { date: 'Tue, 01 Jun 2100 00:00:00 GMT' }]);
+  await alike(fake.config, (db) => db.get(get('a')).then(() => db.get(get('a'))));
+  assert.deepEqual(fake.calls.map(({ headers }) => headers['x-amz-date'].startsWith('2100')), [false, true, false, true]);
+});
+
 it("a provider's error is the call's, and the next call asks again", async (test) => {
   let broken = true;
   const config = { ...(await gateway(test)).config, credentials: async () => (broken ? Promise.reject(new RangeError('away')) : key('A')) };
@@ -144,9 +150,26 @@ it('new credentials sign the next call, but not the retry of a write that may ha
   assert.equal(keyOf(fake.calls[4]), 'B');
 });
 
-it('credentials may change while the driver examines the client', async (test) => {
+for (const [what, first, renewal, expected] of [
+  ['a throttled write takes a new key', refusal('ThrottlingException'), { accessKeyId: 'B' }, undefined],
+  ['a write that may have run takes a new secret', refusal('InternalServerError', 500), { secretAccessKey: 'new' }, undefined],
+  ['a write stays unknown if its kept credentials expire', refusal('InternalServerError', 500), { sessionToken: 'new' }, 'InternalServerError'],
+]) {
+  it(what, async (test) => {
+    const fake = await gateway(test, (call) => {
+      if (call.attempt === 1) return first;
+      return call.headers.authorization === fake.calls[0].headers.authorization ? refusal('UnrecognizedClientException') : echo(call);
+    });
+    test.mock.method(Date.prototype, 'toISOString', () => '2030-01-01T00:00:00.000Z'); // Only the credentials change a signature.
+    const credentials = async () => key('A', { expiration: new Date(0), ...(fake.calls.length ? renewal : {}) });
+    const { error } = await outcome(fast({ ...fake.config, credentials, retryStrategy: retries(5) }).delete(get('a')));
+    assert.deepEqual([error?.name, fake.calls.length], [expected, 2]);
+  });
+}
+
+it('short-lived credentials may change whenever they are loaded', async (test) => {
   let count = 0;
-  const credentials = async () => key(count++ < 2 ? 'A' : 'B', { expiration: new Date(0) });
+  const credentials = async () => key(`A${count++}`, { expiration: new Date(0) });
   await fast({ ...(await gateway(test)).config, credentials }).get(get('a'));
 });
 

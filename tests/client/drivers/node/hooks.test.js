@@ -2,6 +2,7 @@
 'use strict';
 
 const assert = require('node:assert/strict');
+const { AsyncLocalStorage } = require('node:async_hooks');
 const http = require('node:http');
 const { it } = require('node:test');
 const { DynamoDB } = require('@aws-sdk/client-dynamodb');
@@ -42,6 +43,11 @@ for (const [reason, change] of [
   [/without a name/, (db, note) => db.middlewareStack.use({ applyToStack: (stack) => stack.add(noting(note)) })],
   [/"beside"/, (db, note) => db.middlewareStack.addRelativeTo(noting(note), { name: 'beside', relation: 'after', toMiddleware: 'DocumentMarshall' })],
   [/was replaced/, (db, note) => db.middlewareStack.add(noting(note), { name: 'loggerMiddleware', override: true })],
+  [/"getUserAgentMiddleware" was replaced/, (db, note) => db.middlewareStack.add(noting(note),
+    { name: 'getUserAgentMiddleware', step: 'build', priority: 'low', override: true })],
+  [/endpointProvider/, (db, note, test) => wrap(test, db.config, 'endpointProvider', note)],
+  [/own signer/, (db, note, test) => wrap(test, db.config, 'signer', note)],
+  [/"http.request"/, (_, note, test) => wrap(test, http.Agent.prototype, 'addRequest', note)],
   [/a logger/, (db, note) => Object.assign(db.config, { logger: { info: note } })],
   [/"send"/, (db, note, test) => wrap(test, DynamoDBDocument.prototype, 'send', note)],
   [/requestHandler/, (db, note, test) => wrap(test, db.config.requestHandler, 'handle', note)],
@@ -58,10 +64,17 @@ for (const [reason, change] of [
   }
 }
 
+function signing(config, sign) {
+  const db = slow(config);
+  db.config.httpAuthSchemes[0].signer = { sign };
+  return db;
+}
+
 for (const [reason, make] of [
   [/httpAgent/, (config) => slow({ ...config, requestHandler: { httpAgent: new (class Proxying extends http.Agent {})() } })],
-  [/signs requests/, (config) => slow({ ...config, signer: { sign: async (request) => request } })],
-  [/header x-own/, (config) => slow({ ...config, signer: { sign: async (request) => Object.assign(request.headers, { 'x-own': '1' }) && request } })],
+  [/signs requests/, (config) => signing(config, async (request) => request)],
+  [/header x-own/, (config) => signing(config, async (request) => Object.assign(request.headers, { 'x-own': '1' }) && request)],
+  [/own signer/, (config) => slow({ ...config, signer: { sign: async (...args) => (await slow(config).config.signer()).sign(...args) } })],
   [/"http.request"/, (config, test) => wrap(test, http, 'request', () => {}) ?? slow(config)],
   [/SDK has changed/, (config) => {
     const db = slow(config);
@@ -101,6 +114,14 @@ it('an endpoint that changes is followed by the SDK', async (test) => {
   ({ endpoint } = second.config);
   await assertFallsBack(db, /endpoint changes/, warnings);
   assert.deepEqual([(await counts(db)).accelerated, second.calls.length], [1, 2]);
+});
+
+it('calls that start together reach the endpoints of their own tenants', async (test) => {
+  const [fakes, tenant] = [[await gateway(test), await gateway(test)], new AsyncLocalStorage()];
+  warningsOf(test);
+  const db = accelerate(slow({ endpoint: async () => ({ url: new URL(tenant.getStore().config.endpoint) }) }));
+  await Promise.all(fakes.map((fake, id) => tenant.run(fake, () => db.delete(get(id)))));
+  assert.deepEqual(fakes.map(({ calls }) => calls.map(({ input }) => input.Key.id.N)), [['0'], ['1']]);
 });
 
 it('named middleware may be skipped, and removed middleware is no obstacle', async (test) => {
