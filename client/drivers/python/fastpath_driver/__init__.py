@@ -22,7 +22,7 @@ def accelerate(target: _Target, *, required: bool = False, bundles: bool = True,
                trace: Trace | None = None, cache: Mapping[str, Cache] | None = None) -> _Target:
     """Changes the client of `target` in place, and returns `target`. It sends nothing.
 
-    target: a client, resource or table of boto3 for DynamoDB, or a model class of PynamoDB.
+    target: a client, resource or table of boto3 for DynamoDB, or a model class or Connection of PynamoDB.
     required: raise NotAcceleratedError, here and in later calls, instead of warning and leaving the client's calls to the SDK.
     bundles: let concurrent calls share a request, once the server has announced that it takes them.
     skip_hooks: the hooks that accelerated calls may leave out, by the names in `status(target).reason`.
@@ -38,13 +38,11 @@ def accelerate(target: _Target, *, required: bool = False, bundles: bool = True,
     for table, limits in (cache or {}).items():
         if not isinstance(table, str) or ":" in table or not isinstance(limits, Cache):
             raise TypeError(f"cache must map names of tables to Cache objects, but has {table!r}: {limits!r}")
-    client, options = _client_of(target), Options(required, bundles, frozenset(skip_hooks), trace, dict(cache or {}))
-    with _installing:
-        driver = Driver.of(client)
-        if driver is None:
-            Driver(client, options).install()
-        elif driver.options != options:
-            raise ValueError("this client is already accelerated, with other options; a resource shares its client with its tables")
+    options = Options(required, bundles, frozenset(skip_hooks), trace, dict(cache or {}))
+    if isinstance(target, type) and hasattr(target, "_get_connection"):
+        _follow_model(target, options)
+    else:
+        _install(_client_of(target), options)
     return target
 
 
@@ -60,12 +58,35 @@ def bust(target: object, table: str, key: Mapping[str, Any] | None = None) -> No
         driver.bust(table, key)
 
 
+def _install(client: Any, options: Options, quietly: bool = False) -> None:
+    if Driver.of(client) is None:
+        with _installing:
+            if Driver.of(client) is None:
+                Driver(client, options).install(quietly)
+    if (driver := Driver.of(client)) and driver.options != options:
+        raise ValueError("this client is already accelerated, with other options; a resource shares its client with its tables")
+
+
+def _follow_model(model: Any, options: Options) -> None:
+    """PynamoDB makes a client at its first use. To make it now would fix the model's settings and indexes, also for its subclasses."""
+    def get_connection(cls: Any) -> Any:
+        table = inner(cls)
+        _install(table.connection.client, cls._fastpath_options, quietly=True)
+        return table
+
+    if vars(model).get("_fastpath_options", options) != options:
+        raise ValueError(f"the model {model.__name__} is already accelerated, with other options")
+    if "_fastpath_options" not in vars(model):
+        inner = model._get_connection.__func__
+        model._fastpath_options, model._get_connection = options, classmethod(get_connection)
+
+
 def _client_of(target: Any) -> Any:
     try:
-        is_model = hasattr(target, "_get_connection")
-        client = target._get_connection().connection.client if is_model else getattr(target.meta, "client", target)
+        owner = target._get_connection().connection if hasattr(target, "_get_connection") else getattr(target, "meta", target)
+        client = getattr(owner, "client", target)
         if client.meta.service_model.service_name == "dynamodb":
             return client
     except AttributeError:
         pass
-    raise TypeError(f"expected boto3's client, resource or table for DynamoDB, or a model class of PynamoDB, but got {target!r}")
+    raise TypeError(f"expected boto3's client, resource or table for DynamoDB, or PynamoDB's model or Connection, but got {target!r}")

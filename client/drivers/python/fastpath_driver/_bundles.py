@@ -238,9 +238,15 @@ class Bundler:
         if self.active and request.attempt == 1 and request.operation in OPERATIONS and len(request.body) <= CALL_LIMIT_BYTES:
             outcome = (self._writes if request.invocation else self._reads).send(request)
             if outcome is not None:
-                return outcome
+                return self._noted(outcome)
             self._paused_until, self.active = time.monotonic() + PAUSE_S, False
-        outcome = self.transport.send(request)
-        if self._wanted and not self.active and isinstance(outcome, Answer) and _announces(outcome):
-            self.active = time.monotonic() >= self._paused_until
+        return self._noted(self.transport.send(request))
+
+    def _noted(self, outcome: Outcome) -> Outcome:
+        """An error without the announcement may be a proxy's, and says nothing."""
+        if self._wanted and isinstance(outcome, Answer):
+            if _announces(outcome):
+                self.active = self.active or time.monotonic() >= self._paused_until
+            elif outcome.status == 200:
+                self.active = False
         return outcome

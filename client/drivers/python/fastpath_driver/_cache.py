@@ -19,6 +19,7 @@ from ._transport import Answer
 from ._types import Cache
 
 ENTRY_BYTES = 2000  # The memory of an entry's headers and objects, beside its key and body.
+SHARE_LIMIT_S = 1  # A read may hang on a dead connection. At this age, the other gets make their own.
 
 _NUMBER = re.compile(r"-?[0-9]{1,200}(\.[0-9]{1,200})?([eE][-+]?[0-9]{1,3})?")
 
@@ -92,7 +93,7 @@ class TableCache:
         finally:
             if mine:
                 self._land(identity, mine)
-        flight.ended.wait()
+        flight.ended.wait(max(0, SHARE_LIMIT_S - _clock.seconds_since(flight.began)))
         return flight.answer or read()[0]
 
     def evict(self, item: Json | None) -> None:

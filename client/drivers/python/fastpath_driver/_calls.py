@@ -11,12 +11,19 @@ from ._bundles import Bundler
 from ._decoding import decoder
 from ._encoding import UNUSUAL, Encoder
 from ._hooks import OPERATIONS, READS, Hooks
-from ._sdk import Json, Sdk
+from ._sdk import UNSENT_ERRORS, Json, Sdk
 from ._signing import Credentials, fit_in_headers
 from ._transport import Answer, Outcome, Request, TooLate
 
 _to_json = json.JSONEncoder(separators=(",", ":"), check_circular=False).encode
 _from_json = json.JSONDecoder().decode
+
+_THROTTLED = (b'#ThrottlingException"', b'#ProvisionedThroughputExceededException"', b'#RequestLimitExceeded"')
+_KEY_REFUSED = (b'#UnrecognizedClientException"', b'#ExpiredTokenException"')
+
+
+def _is_refusal(outcome: Outcome, kinds: tuple[bytes, ...]) -> bool:
+    return isinstance(outcome, Answer) and outcome.status == 400 and any(kind in outcome.body for kind in kinds)
 
 
 class Shortcut:
@@ -67,6 +74,8 @@ class Shortcut:
                 return result, outcome
             else:
                 response = self.sdk.parse(operation, *outcome)
+            if request.invocation and not (isinstance(outcome, UNSENT_ERRORS) or _is_refusal(outcome, _THROTTLED)):
+                request.in_doubt = True
             delay_s = hooks.retry_delay_s(operation, request.attempt, context, response, error)
             later = None if delay_s is None else self._retry(request, bundler, delay_s)
             if later is None:
@@ -76,18 +85,25 @@ class Shortcut:
             outcome = later
 
     def _retry(self, request: Request, bundler: Bundler, delay_s: float) -> Outcome | None:
-        """None if it is too late. A write keeps its first access key, since the cluster recognises its retry only under that key."""
+        """None if it is too late: the write is too old, or the credentials that it must keep have ended.
+
+        The cluster recognises a retry only under the same key, holder and rights. Another token may change the last two.
+        """
         if request.too_late(delay_s):
             return None
         time.sleep(delay_s)
         if self._hooks.limit_rate:
             self._hooks.limit_rate(request=None)
-        credentials = self.sdk.credentials()
-        if fit_in_headers(credentials) and (not request.invocation or credentials.access_key == request.credentials.access_key):
-            request.credentials = credentials
+        old, new = request.credentials, self.sdk.credentials()
+        keeps_old = request.in_doubt and (old.access_key, old.token) != (new.access_key, new.token)
+        if fit_in_headers(new) and not keeps_old:
+            request.credentials = new
+        if not request.in_doubt:
+            request.began = _clock.now()
         request.attempt += 1
         try:
-            return bundler.send(request)
+            outcome = bundler.send(request)
+            return None if keeps_old and _is_refusal(outcome, _KEY_REFUSED) else outcome
         except TooLate:
             request.attempt -= 1
             return None

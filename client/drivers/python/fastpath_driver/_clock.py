@@ -10,4 +10,5 @@ def now() -> Moment:
 
 
 def seconds_since(moment: Moment) -> float:
-    return max(monotonic() - moment[0], time() - moment[1])
+    """The monotonic clock goes back only if a test has faked it."""
+    return max(abs(monotonic() - moment[0]), time() - moment[1])

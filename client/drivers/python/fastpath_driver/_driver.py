@@ -59,9 +59,10 @@ class Driver:
     def of(client: Any) -> "Driver | None":
         return getattr(client, "_fastpath_driver", None)
 
-    def install(self) -> None:
-        if self._verdict.reason:
-            self._complain(self._verdict.reason, stacklevel=4)
+    def install(self, quietly: bool) -> None:
+        """`quietly` leaves the warning or error to the first call."""
+        if self._verdict.reason and not quietly:
+            self._complain(self._verdict.reason, stacklevel=5)
         self._client._make_api_call = self._make_api_call
         self._client.close = self._close
         self._client._fastpath_driver = self

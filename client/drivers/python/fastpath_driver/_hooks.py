@@ -45,6 +45,12 @@ _PYNAMODB_HEADERS = "pynamodb.connection.base.Connection._before_send"
 
 # Tracers and mocks replace these methods, in the class or in the object.
 _METHODS = (("", "_make_request"), ("_endpoint.", "make_request"), ("_endpoint.", "prepare_request"), ("_endpoint.http_session.", "send"))
+# They replace these only in the class. Recorders such as VCR.py replace the class of connections.
+_LOWER = ("client.BaseClient._emit_api_params", "client.BaseClient._convert_to_request_dict", "endpoint.Endpoint._send_request",
+          "endpoint.Endpoint._do_get_response", "endpoint.Endpoint._send", "serialize.JSONSerializer.serialize_to_request",
+          "signers.RequestSigner.sign", "auth.SigV4Auth.add_auth", "parsers.JSONParser.parse",
+          *(f"awsrequest.AWS{scheme}ConnectionPool.{name}" for scheme in ("HTTP", "HTTPS") for name in ("urlopen", "ConnectionCls")))
+_watched_lower = operator.attrgetter(*_LOWER)
 # The emitter replaces its _lookup_cache whenever a handler comes or goes.
 _watched = operator.attrgetter("meta.events._emitter._lookup_cache", "_request_signer._credentials", "__class__._make_api_call",
                                *(f"{owner}__class__.{name}" for owner, name in _METHODS))
@@ -59,12 +65,13 @@ class Watch:
 
     def __init__(self, client: Any) -> None:
         self._client = client
-        self._objects, self._methods, self._records = _watched(client), _watched_in_objects(client), _HISTORY._enabled
+        self._objects = _watched(client) + _watched_lower(botocore)
+        self._methods, self._records = _watched_in_objects(client), _HISTORY._enabled
         self._converters = [dict(each) for each in _CONVERTERS]
 
     def changed(self) -> bool:
         try:
-            objects, methods = _watched(self._client), _watched_in_objects(self._client)
+            objects, methods = _watched(self._client) + _watched_lower(botocore), _watched_in_objects(self._client)
         except AttributeError:
             return True
         # A wrapper of the library wrapt is made anew at each access, and claims to equal its function. Only its type shows it.
@@ -86,8 +93,10 @@ def _name_of(handler: Any) -> str:
 
 def _is_the_sdks(code: Any) -> bool:
     """A wrapper copies the name of its function, but not its globals."""
+    if type(code) is type:
+        return code.__module__.startswith("botocore.")
     function = code.__func__ if type(code) is MethodType else code
-    return type(function) is FunctionType and function.__globals__.get("__name__", "").startswith(("botocore.", "boto3."))
+    return type(function) is FunctionType and function.__globals__.get("__name__", "").startswith(("botocore.", "boto3.", "urllib3."))
 
 
 def _handlers(client: Any, operation: str) -> Iterator[tuple[str, Any]]:
@@ -110,9 +119,10 @@ def _used_handlers(client: Any, operation: str, skipped: frozenset[str]) -> dict
 
 
 def _check_methods(client: Any, skipped: frozenset[str], own_call: Any) -> None:
-    methods = {"_make_api_call": own_call or type(client)._make_api_call,
-               **{name: method for (_, name), method in zip(_METHODS, _watched_in_objects(client))}}
-    for name, method in methods.items():
+    methods = [("_make_api_call", own_call or type(client)._make_api_call),
+               *zip((name for _, name in _METHODS), _watched_in_objects(client)),
+               *zip((path.rpartition(".")[2] for path in _LOWER), _watched_lower(botocore))]
+    for name, method in methods:
         if not _is_the_sdks(method) and name not in skipped:
             raise Unsupported(f"the driver would leave out the hook '{name}', a method of the SDK that other code has replaced")
     if _HISTORY._enabled:

@@ -7,8 +7,10 @@ import os
 import socket
 import ssl
 import urllib.parse
+from datetime import datetime
 from typing import Any
 
+import botocore.auth  # type: ignore
 import botocore.awsrequest  # type: ignore
 import botocore.exceptions  # type: ignore
 import urllib3  # type: ignore
@@ -20,6 +22,7 @@ Json = dict[str, Any]
 VERSION: str = botocore.__version__
 _TLS_ERRORS = (ssl.SSLError, urllib3.exceptions.SSLError, urllib3.util.ssl_match_hostname.CertificateError)
 NETWORK_ERRORS: tuple[type[Exception], ...] = (OSError, urllib3.exceptions.HTTPError, *_TLS_ERRORS)
+UNSENT_ERRORS = (botocore.exceptions.EndpointConnectionError, botocore.exceptions.ConnectTimeoutError)
 
 
 class Unsupported(Exception):
@@ -29,6 +32,12 @@ class Unsupported(Exception):
 def is_readable(idle: socket.socket) -> bool:
     """An idle connection becomes readable when its server closes it."""
     return bool(urllib3.util.wait_for_read(idle, timeout=0))
+
+
+def utc_now() -> datetime:
+    """The clock of the SDK's signatures. A test may fake another clock, or only this one."""
+    now: datetime = (getattr(botocore.auth, "get_current_datetime", None) or botocore.auth.datetime.datetime.utcnow)()
+    return now
 
 
 class Sdk:
@@ -43,6 +52,7 @@ class Sdk:
         self.pool_size: int = config.max_pool_connections
         self._in_lambda = "AWS_LAMBDA_FUNCTION_NAME" in os.environ
         self._check_settings(url)
+        utc_now()
         self._new_connection()
         _, parsed = self.parse("GetItem", 400, {}, b'{"__type":"a#ResourceNotFoundException"}')
         if not isinstance(self.service_error("GetItem", parsed), client.exceptions.ResourceNotFoundException):

@@ -1,7 +1,8 @@
 """Makes the bytes of requests, with AWS's Signature Version 4. Thread-safe."""
 
 import hmac
-import time
+from collections.abc import Callable
+from datetime import datetime
 from hashlib import sha256
 from typing import NamedTuple, Protocol
 
@@ -22,7 +23,7 @@ def fit_in_headers(credentials: Credentials) -> bool:
 class _Prepared(NamedTuple):
     """The parts that all requests of one second share."""
 
-    second: int
+    second: datetime
     credentials: Credentials
     key: bytes
     headers: str  # The signed ones between Content-Type and X-Amz-Target, in canonical form.
@@ -32,13 +33,13 @@ class _Prepared(NamedTuple):
 
 
 class Signer:
-    def __init__(self, host: str, region: str, user_agent: str) -> None:
-        self._host, self._region, self._user_agent = host, region, user_agent
+    def __init__(self, host: str, region: str, user_agent: str, utc_now: Callable[[], datetime]) -> None:
+        self._host, self._region, self._user_agent, self._utc_now = host, region, user_agent, utc_now
         self._prepared: _Prepared | None = None
 
     def request(self, credentials: Credentials, operation: str, body: bytes, unsigned: str = "", content_type: str = JSON) -> bytes:
         """`unsigned` has further headers, each with its CRLF."""
-        second, prepared = int(time.time()), self._prepared
+        second, prepared = self._utc_now().replace(microsecond=0), self._prepared
         if prepared is None or prepared.second != second or prepared.credentials != credentials:
             prepared = self._prepared = self._prepare(second, credentials)
         kind, target = f"content-type:{content_type}", f"x-amz-target:DynamoDB_20120810.{operation}"
@@ -47,8 +48,8 @@ class Signer:
         signature = hmac.new(prepared.key, (prepared.preamble + sha256(canonical.encode()).hexdigest()).encode(), sha256).hexdigest()
         return f"{prepared.head}{signature}\r\n{kind}\r\n{target}\r\n{unsigned}content-length:{len(body)}\r\n\r\n".encode() + body
 
-    def _prepare(self, second: int, credentials: Credentials) -> _Prepared:
-        stamp = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime(second))
+    def _prepare(self, second: datetime, credentials: Credentials) -> _Prepared:
+        stamp = second.strftime("%Y%m%dT%H%M%SZ")
         scope = f"{stamp[:8]}/{self._region}/dynamodb/aws4_request"
         key = f"AWS4{credentials.secret_key}".encode()
         for part in scope.split("/"):

@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from . import _clock
 from ._http import Parser
-from ._sdk import NETWORK_ERRORS, Sdk, is_readable
+from ._sdk import NETWORK_ERRORS, Sdk, is_readable, utc_now
 from ._signing import Credentials, Signer
 
 IDLE_CONNECTIONS_LIMIT = 64  # Or the client's max_pool_connections, if that is more.
@@ -39,12 +39,13 @@ class Request:
     invocation: str  # Empty for a read.
     trace: str  # The value of X-Amzn-Trace-Id, or empty.
     credentials: Credentials
-    began: _clock.Moment
+    began: _clock.Moment  # The start of the first try that may have run.
     attempt: int = 1
     bundled: bool = False
+    in_doubt: bool = False  # Whether an earlier try of this write may have run.
 
     def too_late(self, after_s: float = 0) -> bool:
-        return bool(self.invocation) and _clock.seconds_since(self.began) + after_s > RETRY_LIMIT_S
+        return self.in_doubt and _clock.seconds_since(self.began) + after_s > RETRY_LIMIT_S
 
 
 class Connection:
@@ -84,7 +85,7 @@ class Connection:
 class Transport:
     def __init__(self, sdk: Sdk) -> None:
         self.sdk = sdk
-        self.signer = Signer(sdk.host, sdk.region, sdk.user_agent)
+        self.signer = Signer(sdk.host, sdk.region, sdk.user_agent, utc_now)
         self._idle: collections.deque[Connection] = collections.deque(maxlen=max(IDLE_CONNECTIONS_LIMIT, sdk.pool_size))
 
     def take(self) -> Connection:

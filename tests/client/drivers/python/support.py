@@ -76,7 +76,7 @@ class Node:
         stack = contextlib.ExitStack()
         atexit.register(stack.close)
         self.data = stack.enter_context(nodes.folder())
-        cluster = nodes.Cluster(os.environ["FASTPATH_BIN"], self.data, 1, "--groups", "2", *options)
+        cluster = self.cluster = nodes.Cluster(os.environ["FASTPATH_BIN"], self.data, 1, "--groups", "2", *options)
         stack.callback(cluster.close)
         cluster.start()
         self.port = cluster.gateway_port(0)

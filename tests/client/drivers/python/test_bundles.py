@@ -7,8 +7,8 @@ import signal
 import threading
 from unittest import mock
 
-from support import (CHUNKED, CLOSE, PATIENCE_S, SEED, DriverTest, add, answer, chunk, effort, eventually, fast, get, line, node, refusal,
-                     sdk)
+from support import (CHUNKED, CLOSE, PATIENCE_S, SEED, DriverTest, add, answer, chunk, effort, eventually, fast, get, line, node, outcome,
+                     refusal, sdk)
 from botocore import exceptions
 from botocore.credentials import Credentials
 from fastpath_driver import _bundles, accelerate, status
@@ -97,6 +97,12 @@ class Scripted(DriverTest):
             get(db)
             self.assertEqual((self.sizes(), status(db).bundles), ([0, 0], False))
 
+    def test_bundles_end_with_their_announcement(self):
+        for reply, expected in ((answer(b"<html>", 503), True), (answer(), False)):
+            self.server.script(reply)
+            outcome(get, self.db)
+            self.assertEqual(status(self.db).bundles, expected)
+
     def test_a_slow_request_does_not_hold_later_calls(self):
         self.hold(get)
         self.assertEqual(keys_of([self.threads.submit(get, self.db, "a")]), ["a"])
@@ -143,7 +149,7 @@ class Scripted(DriverTest):
 
     def test_a_bad_line_is_retried(self):
         for bad in (b"", b"nonsense\n", line(0), line(2), line(1).replace(b"{}", b"{ }"), line(1, status=503)):
-            self.serve_bundle = lambda request: answer(lines_for(request)[0] + bad)
+            self.serve_bundle = lambda request: answer(lines_for(request)[0] + bad, Fastpath_Bundles=1)
             self.assertEqual((keys_of(self.together("ab")), self.sizes()), (list("ab"), [2, 0]), bad)
 
     def test_a_refused_bundle_costs_no_attempt_and_pauses_bundles(self):

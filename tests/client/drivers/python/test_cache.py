@@ -100,7 +100,20 @@ class Scripted(DriverTest):
             self.assertIn("Item", end())
             self.assertNotIn("Item", get(self.db))
 
+    def test_an_answer_from_a_faked_future_is_not_kept(self):
+        get(self.db)
+        for clock in ("time", "monotonic"):
+            self.pass_time(-3600, clock)
+        self.assertEqual(self.misses("aa"), "a")
+
+    def test_a_read_that_hangs_does_not_hold_the_other_gets_of_its_item(self):
+        self.db = accelerate(sdk(self.server, read_timeout=None), cache={"things": Cache(10)})
+        end = self.begin(get, answer({"Item": KEY}))
+        self.assertNotIn("Item", self.threads.submit(get, self.db).result(PATIENCE_S))
+        self.assertIn("Item", end())
+
     def test_equal_gets_share_a_read_but_not_its_error(self):
+        self.enterContext(mock.patch.object(_cache, "SHARE_LIMIT_S", 3600))
         for reply, requests in ((answer(), 1), (refusal("InternalServerError", 500), 4)):
             bust(self.db, "things")
             self.server.requests = []

@@ -66,6 +66,19 @@ class Hooks(DriverTest):
                 self.assertIn(f"'{name}'", status(db).reason)
             self.assertEqual((calls, status(db).reason), ([1], None))
 
+    def test_replaced_methods_of_the_lower_layers_run(self):
+        db, pool = accelerate(sdk(self.server)), botocore.awsrequest.AWSHTTPConnectionPool
+        for owner, name in ((botocore.client.BaseClient, "_emit_api_params"), (botocore.client.BaseClient, "_convert_to_request_dict"),
+                            (botocore.endpoint.Endpoint, "_send"), (botocore.auth.SigV4Auth, "add_auth"),
+                            (botocore.parsers.ResponseParser, "parse"), (pool.__base__, "urlopen")):
+            with mock.patch.object(owner, name, autospec=True, side_effect=getattr(owner, name)) as hook:
+                self.assertIn(f"'{name}'", str(status(db).reason))
+                hook.reset_mock()
+                get(db)
+            self.assertEqual((hook.call_count, status(db).reason), (1, None))
+        with mock.patch.object(pool, "ConnectionCls", type("Recording", (pool.ConnectionCls,), {})):  # As VCR.py does.
+            self.assertIn("'ConnectionCls'", status(db).reason)
+
     def test_mocks_answer(self):
         db, wrapped = accelerate(sdk(self.server)), sdk(self.server)
         with botocore.stub.Stubber(db) as stubber:

@@ -5,7 +5,7 @@ import os
 import re
 from unittest import mock
 
-from support import PACKAGE, DriverTest, boto3, get, node, sdk
+from support import PACKAGE, DriverTest, answer, boto3, get, node, sdk
 import botocore.client
 import wrapt
 from fastpath_driver import Calls, accelerate, status
@@ -14,7 +14,9 @@ from opentelemetry.sdk.trace.export import SimpleSpanProcessor
 from opentelemetry.sdk.trace.export.in_memory_span_exporter import InMemorySpanExporter
 from opentelemetry.trace import SpanKind, StatusCode
 from pynamodb.attributes import BinaryAttribute, NumberAttribute, UnicodeAttribute, VersionAttribute
+from pynamodb.connection import Connection
 from pynamodb.exceptions import PutError, TransactWriteError
+from pynamodb.indexes import AllProjection, GlobalSecondaryIndex
 from pynamodb.models import Model
 from pynamodb.transactions import TransactWrite
 
@@ -87,6 +89,31 @@ class Libraries(DriverTest):
         notes = [note, *model.query("a", model.s > 3, page_size=7, consistent_read=True),
                  *model.batch_get([("a", 1)], consistent_read=True)]
         return [each.serialize() for each in notes], stale.exception.cause_response_code, cancelled.exception.cancellation_reasons
+
+    def test_a_model_takes_later_settings(self):
+        model = accelerate(self.model(), required=True)
+        model.Meta.host = self.server.url
+        for count, model.Meta.table_name in enumerate(("first", "second"), 1):
+            model("a", 1).save()
+            self.assertEqual((len(self.server.requests), status(model).calls), (count, Calls(accelerated=1)))
+        self.assertRaisesRegex(ValueError, "other options", accelerate, model)
+
+    def test_a_subclass_keeps_its_index(self):
+        class ByOwner(GlobalSecondaryIndex):
+            Meta = type("Meta", (), {"projection": AllProjection()})
+            owner = UnicodeAttribute(hash_key=True)
+
+        class Owned(accelerate(self.model(host=self.server.url))):
+            owner, by_owner = UnicodeAttribute(), ByOwner()
+
+        self.server.script(answer({"Items": [], "Count": 0, "ScannedCount": 0}))
+        self.assertEqual((list(Owned.by_owner.query("ann")), status(Owned).calls), ([], Calls(accelerated=1)))
+
+    def test_the_connection_of_transactions(self):
+        connection = accelerate(Connection(host=node().url), required=True)
+        with TransactWrite(connection=connection) as transaction:
+            transaction.save(self.model()("a", 1))
+        self.assertEqual(status(connection).calls, Calls(accelerated=1))
 
     def test_pynamodb(self):
         model = accelerate(self.model(), required=True)

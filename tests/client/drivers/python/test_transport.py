@@ -2,6 +2,7 @@
 
 import datetime
 import gc
+import json
 import os
 import socket
 import ssl
@@ -92,6 +93,43 @@ class Retries(DriverTest):
         keys = [each.headers["authorization"].partition("=")[2][:4] for each in self.server.requests]
         self.assertEqual(keys, ["key0", "key1", "key2", "key2"])
 
+    def renewed_after(self, first, second, old, new):
+        """The credentials change during a write's first try. Returns its outcome, and the token of its retry."""
+        def serve(_):
+            db._request_signer._credentials = Credentials(*new)
+            return first if len(self.server.requests) == 1 else second
+
+        db, self.server.serve = fast(self.server, attempts=5, key=old), serve
+        return outcome(add, db), self.server.requests[1].headers["x-amz-security-token"]
+
+    def test_a_throttled_write_takes_new_credentials(self):
+        self.assertEqual(self.renewed_after(refusal("ThrottlingException"), answer(), ("a", "s", "old"), ("b", "s", "new"))[1], "new")
+
+    def test_a_write_stays_unknown_if_its_kept_credentials_expire(self):
+        result, token = self.renewed_after([CLOSE], refusal("UnrecognizedClientException"), ("a", "s", "old"), ("b", "s", "new"))
+        self.assertEqual((result[0], token), (exceptions.ConnectionClosedError, "old"))
+
+    def test_a_write_counts_once_if_renewed_credentials_have_another_holder(self):
+        def temporary(holder):
+            made = json.loads(command.fastpath("--key-file", file, "--json", "key", "temporary", "--holder", holder, *rights))
+            return made["AccessKeyId"], made["SecretAccessKey"], made["SessionToken"]
+
+        def serve(request):
+            whole, db._request_signer._credentials = node().answer(request), Credentials(*temporary("second"))
+            return [CLOSE] if len(self.server.requests) == 1 else whole
+
+        table, file, command = node().table(), node().data / "app.key", node().cluster
+        rights = ("--read", table, "--write", table)
+        command.fastpath("key", "create", "app", *rights, "--out", file)
+        db, self.server.serve = fast(self.server, attempts=10, key=temporary("first")), serve
+        self.assertEqual(add(db, table=table)["Attributes"]["n"], {"N": "1"})
+
+    def test_a_write_that_found_no_connection_is_retried_after_a_minute(self):
+        connect = _sdk.Sdk.connect
+        with mock.patch.object(_sdk.Sdk, "connect", autospec=True, side_effect=lambda own: self.pass_time(61) or connect(own)) as tries:
+            self.assertRaises(exceptions.EndpointConnectionError, add, fast(away(), attempts=3))
+        self.assertEqual(tries.call_count, 3)
+
 
 class Connections(DriverTest):
     def test_the_sdk_agrees_with_the_signature(self):
@@ -104,6 +142,11 @@ class Connections(DriverTest):
         signer._inject_signature_to_request(
             request, signer.signature(signer.string_to_sign(request, signer.canonical_request(request)), request))
         self.assertEqual(sent.headers["authorization"], request.headers["Authorization"])
+
+    def test_the_signature_has_the_sdks_clock(self):
+        db, table = fast(node(), attempts=10), node().table()
+        with mock.patch("time.time", return_value=1e9):
+            self.assertNotIn("Item", get(db, table=table))
 
     def test_a_key_with_a_line_feed_gets_the_sdks_error(self):
         self.assertRaisesRegex(exceptions.HTTPClientError, "Invalid header", get, fast(self.server, key=("id\n", "secret")))
