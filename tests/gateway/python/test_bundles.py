@@ -10,13 +10,13 @@ import shutil
 import signal
 import socket
 import subprocess
-import time
 import zlib
 
 import test_budgets
 from harness import ROOT, GatewayTest, call, cases, cluster, eventually, item, send, sign, support, unique, wait_for
 
 HAPROXY = shutil.which("haproxy", path=f"{os.environ['PATH']}:/usr/sbin")
+STRACE = shutil.which("strace")
 NO_JSON = b"GetItem - 1 - no JSON\n"  # The gateway answers it by itself.
 
 Result = collections.namedtuple("Result", "place status request_id body code")
@@ -154,8 +154,8 @@ class Refusals(BundleTest):
 
 
 class SlowCalls(BundleTest):
-    def first_line_s(self, port):
-        """Sends a write that must wait and a quick call. Returns the time until the quick one's answer."""
+    def early_result(self, port):
+        """Sends a write that must wait and a quick call. Returns the quick one's result."""
         body = line("UpdateItem", self.increment()) + NO_JSON
         headers = {**sign("FastpathBundle", body), "Host": f"127.0.0.1:{cluster().gateway_port(0)}"}
         connection = self.enterContext(contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=60)))
@@ -163,27 +163,27 @@ class SlowCalls(BundleTest):
             for pid in map(cluster().pid, ("node2", "node3")):
                 without_majority.callback(os.kill, pid, signal.SIGCONT)
                 support.suspend(pid)
-            began = time.monotonic()
             connection.request("POST", "/", body, headers)
             answer = connection.getresponse()
             first = result_of(answer.readline())
-            took_s = time.monotonic() - began
         self.assertEqual([first[:2], result_of(answer.read())[:2]], [(1, 400), (0, 200)])
-        return took_s
+        return first
 
     def test_a_slow_call_holds_no_neighbour(self):
-        self.first_line_s(cluster().gateway_port(0))
+        self.early_result(cluster().gateway_port(0))
 
-    def start_haproxy(self, page):
-        """Runs the page's configuration before the first node, without TLS and checks. Returns its port."""
+    def start_haproxy(self, page, trace):
+        """Runs the page's configuration before the first node, without TLS and checks. Returns its port. `trace` gets its sends."""
         port = support.free_ports(1)
         (text,) = re.findall(r"^```haproxy\n(.*?)^```", (ROOT / page).read_text(encoding="utf-8"), re.M | re.S)
         text = re.sub(r"\S+:7403.*", f"127.0.0.1:{cluster().gateway_port(0)} no-check", text)
         text = re.sub(r"bind .*", f"bind 127.0.0.1:{port}", re.sub(r"stats socket .*", "", text))
         self.assertEqual(set(re.findall(r"(\S*):\d+", text)), {"127.0.0.1"})
-        file = self.enterContext(support.folder()) / "haproxy.cfg"
+        file = trace.with_name("haproxy.cfg")
         file.write_text(text, encoding="utf-8")
-        balancer = self.enterContext(subprocess.Popen(["setpriv", "--pdeathsig=KILL", HAPROXY, "-db", "-n", "100", "-f", file]))
+        mortal = ["setpriv", "--pdeathsig=KILL"]
+        traced = [*mortal, STRACE, "-f", "-s", "4096", "-e", "trace=sendto,sendmsg", "-o", trace]
+        balancer = self.enterContext(subprocess.Popen([*traced, *mortal, HAPROXY, "-db", "-n", "100", "-f", file]))
         self.addCleanup(balancer.kill)
 
         def listens():
@@ -195,8 +195,10 @@ class SlowCalls(BundleTest):
 
     @cases(deploying="cluster/DEPLOYING.md", regions="cluster/GLOBAL_TABLES.md", terraform="node/gateway/TERRAFORM.md")
     def test_haproxy_passes_early_lines(self, page):
-        """The kernel holds a delayed line for 200 ms every time. So one quicker try is proof, however busy the machine is."""
-        if not HAPROXY:
-            self.skipTest("HAProxy is not installed")
-        port = self.start_haproxy(page)
-        eventually("a line is not delayed", lambda: self.first_line_s(port) < 0.18, tries=100)
+        """Without http-no-delay HAProxy sends them with MSG_MORE, and the kernel then holds them for 200 ms."""
+        if not (HAPROXY and STRACE):
+            self.skipTest("HAProxy or strace is not installed")
+        trace = self.enterContext(support.folder()) / "sends"
+        early = self.early_result(self.start_haproxy(page, trace)).request_id
+        sent = eventually("the line is traced", lambda: re.search(early + rb".*MSG_NOSIGNAL.*\n", trace.read_bytes()))
+        self.assertNotIn(b"MSG_MORE", sent[0])
