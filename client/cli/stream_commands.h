@@ -46,4 +46,7 @@ bool Interrupted();
 
 void AddStreamTrigger(CLI::App& stream, Context& context, Exit& exit);
 
+// Prints the way on, if a reader has failed because records are surely lost.
+void NoteGap(const Failure& failure);
+
 }  // namespace fastpath::client::cli

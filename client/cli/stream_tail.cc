@@ -15,6 +15,7 @@
 #include "client/cli/commands.h"
 #include "client/cli/schema.h"
 #include "client/cli/stream_commands.h"
+#include "client/streams/feed.h"
 #include "client/streams/reader.h"
 #include "client/streams/subscription.h"
 #include "partition/model/changes.h"
@@ -122,8 +123,7 @@ class Tail {
                          failure.code == api::STREAM_NOT_FOUND || failure.code == api::INVALID ||
                          failure.code == api::SHUTTING_DOWN ||
                          failure.code == api::UNAUTHENTICATED || failure.code == api::ACCESS_DENIED;
-    if (failure.code == api::TRIMMED)
-      PrintNote("changes are missing; --accept-gaps goes on without them");
+    NoteGap(failure);
     if (lasting || arguments_.no_follow) return false;
     if (const auto now = std::chrono::steady_clock::now(); now >= next_warning_) {
       next_warning_ = now + kTailWarningPause;
@@ -244,6 +244,11 @@ void AddStreamTail(CLI::App& stream, Context& context, Exit& exit) {
     tail->no_follow = tail->no_follow || tail->earlier != 0;
     exit = TailTable(context, *tail, group->count() > 0);
   });
+}
+
+void NoteGap(const Failure& failure) {
+  if (!internal::IsSureGap(failure)) return;
+  PrintNote("changes are missing; --accept-gaps goes on without them");
 }
 
 }  // namespace fastpath::client::cli

@@ -290,9 +290,7 @@ Exit TriggerOnTable(Context& context, TriggerArguments given) {
   std::jthread watcher;
   if (*page != nullptr) watcher = WatchBacklog(context.client(), given, parts->clock, monitor);
   const Result<Nothing> ended = DeliverUntilStopped(context, given, *std::move(parts), monitor);
-  if (ended.code() == api::TRIMMED) {
-    PrintNote("changes are missing; --accept-gaps goes on without them");
-  }
+  if (!ended.ok()) NoteGap(ended.failure());
   return ended.ok() ? kOk : Report(context, ended.failure());
 }
 

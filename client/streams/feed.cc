@@ -132,7 +132,9 @@ void Feed::Fail(Failure failure) {
   if (!options_.accept_gaps && !seen_.empty() &&
       absl::StrContains(failure.message, kOnlyOtherCluster)) {
     failure.code = api::TRIMMED;
-    absl::StrAppend(&failure.message, ". ", model::kOtherStreamAdvice);
+    absl::StrAppend(&failure.message,
+                    ". If its own cluster returns, nothing is missing: start the reader again. ",
+                    model::kOtherStreamAdvice);
   }
   failure.outcome = Outcome::kRefused;  // The caller only reads.
   for (auto& done : std::exchange(waiting_for_start_, {})) done(failure);
@@ -454,6 +456,10 @@ void Feed::Serve() {
     waiting_.pop_front();
     done(*std::move(result));
   }
+}
+
+bool IsSureGap(const Failure& failure) {
+  return failure.code == api::TRIMMED && !absl::StrContains(failure.message, kOnlyOtherCluster);
 }
 
 }  // namespace fastpath::client::internal

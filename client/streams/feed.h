@@ -168,4 +168,7 @@ class Feed : public std::enable_shared_from_this<Feed> {
   bool closed_ = false;
 };
 
+// Whether a reader's failure proves that records are lost. Finding only another cluster does not.
+bool IsSureGap(const Failure& failure);
+
 }  // namespace fastpath::client::internal

@@ -105,7 +105,8 @@ def readers_notice_a_recovery(place):
         cluster.replace(recover="survivor")
         new = cluster.write(60)
         cluster.check_refused(earlier)
-        assert live.wait(60) == 1 and ADVICE in (place.folder / "notes").read_text()
+        assert live.wait(60) == 1 and ADVICE in (told := (place.folder / "notes").read_text())
+        assert "If its own cluster returns" in told and "--accept-gaps" not in told, "it cannot know that records are lost"
         assert cluster.tail("--no-follow") == (kept | new, set())
     cluster.check_group_stops()
     assert cluster.tail("--group g --accept-gaps --count 80") == (kept | new, {1, 2})
