@@ -30,6 +30,12 @@ bool ShowsSoundPair(const api::GetResult& bulletin) {
          lag_ms < kPairLagLimitMs;
 }
 
+bool ShowsFollowingDaemon(const api::GetResult& bulletin) {
+  const absl::StatusOr<model::Item> item = model::DecodeItem(bulletin.item());
+  const model::Value* const following = item.ok() ? item->Find("following") : nullptr;
+  return following != nullptr && *following == model::Value::Bool(true);
+}
+
 }  // namespace
 
 PairWatch::PairWatch(const Environment& environment, GroupCalls* calls)
@@ -65,6 +71,8 @@ void PairWatch::Take(const api::GetResult& bulletin) {
   const bool recent =
       read_at_ && now - *read_at_ < kBulletinGapLimit_us && bulletin.version() != version_;
   if (recent && ShowsSoundPair(bulletin)) sound_at_ = now;
+  if (recent && ShowsFollowingDaemon(bulletin)) following_at_ = now;
+  if (recent) written_at_ = now;
   read_at_ = now;
   version_ = bulletin.version();
 }
@@ -73,6 +81,14 @@ peer::RegionNews::Pair PairWatch::state() const {
   if (env_.clock->Monotonic() - sound_at_.value_or(begun_) >= kPairPatience_us)
     return peer::RegionNews::PAIR_BEHIND;
   return sound_at_ ? peer::RegionNews::PAIR_SOUND : peer::RegionNews::PAIR_UNKNOWN;
+}
+
+peer::RegionNews::Daemon PairWatch::daemon() const {
+  const Micros now = env_.clock->Monotonic();
+  if (now - written_at_.value_or(begun_) >= kPairPatience_us)
+    return peer::RegionNews::DAEMON_ABSENT;
+  const bool follows = following_at_ && now - *following_at_ < kPairPatience_us;
+  return follows ? peer::RegionNews::DAEMON_FOLLOWS : peer::RegionNews::DAEMON_UNKNOWN;
 }
 
 }  // namespace fastpath::node

@@ -21,6 +21,7 @@ class PairWatch {
 
   void Tick(const api::Map& map);
   peer::RegionNews::Pair state() const;
+  peer::RegionNews::Daemon daemon() const;
 
  private:
   void Take(const api::GetResult& bulletin);
@@ -32,6 +33,8 @@ class PairWatch {
   std::optional<Micros> read_at_;
   uint64_t version_ = 0;  // The bulletin had it then.
   std::optional<Micros> sound_at_;
+  std::optional<Micros> following_at_;
+  std::optional<Micros> written_at_;
   Lifetime lifetime_;
 };
 

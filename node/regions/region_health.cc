@@ -9,6 +9,7 @@ namespace fastpath::node {
 namespace {
 
 constexpr char kNotCaughtUp[] = "this region has not caught up: ";
+constexpr char kPairIsBehind[] = "this region's pair is behind PostgreSQL";
 
 bool LinksCountFrom(const RegionHealth::Peer& peer) {
   return peer.rank ? *peer.rank < RegionRank::kLost : peer.older;
@@ -25,8 +26,19 @@ void RegionHealth::TakeNews(const peer::RegionNews& news, Micros now) {
   const bool behind = news.pair() == peer::RegionNews::PAIR_UNKNOWN
                           ? pair_behind_ || !news_
                           : news.pair() == peer::RegionNews::PAIR_BEHIND;
-  if (!news_ || !pair_behind_) pair_counts_from_ = news_ ? now + kPairNotice_us : now;
-  pair_behind_ = behind;
+  // While no peer does better, rank 2 would only tie with a peer that returns later.
+  const bool deserted = news.daemon() == peer::RegionNews::DAEMON_ABSENT &&
+                        std::ranges::any_of(facts_.peers, [](const auto& each) {
+                          return each.second.rank && *each.second.rank < RegionRank::kReturned;
+                        });
+  const bool idle = behind && news.daemon() != peer::RegionNews::DAEMON_FOLLOWS &&
+                    (pair_idle_ || !news_ || deserted);
+  const auto note = [&](std::optional<Micros>& trouble, bool holds) {
+    if (!holds) return trouble.reset();
+    trouble = news_ ? trouble.value_or(now + kPairNotice_us) : now;
+  };
+  note(pair_behind_, behind);
+  note(pair_idle_, idle);
   news_ = news;
 }
 
@@ -80,9 +92,16 @@ RegionHealth::Ranking RegionHealth::RankWithoutLinks() const {
 }
 
 RegionHealth::Ranking RegionHealth::Rank(const std::string& listener) const {
+  return RankAt(INT64_MAX, listener);
+}
+
+RegionHealth::Ranking RegionHealth::RankAt(Micros at, const std::string& listener) const {
   Ranking ranking = RankWithoutPair(listener);
-  if (ranking.rank != RegionRank::kSound || !pair_behind_) return ranking;
-  return {RegionRank::kReconnected, "this region's pair is behind PostgreSQL"};
+  if (ranking.rank < RegionRank::kReturned && pair_idle_ && *pair_idle_ <= at)
+    return {RegionRank::kReturned, absl::StrCat(kPairIsBehind, ", and no daemon follows it")};
+  if (ranking.rank < RegionRank::kReconnected && pair_behind_ && *pair_behind_ <= at)
+    return {RegionRank::kReconnected, kPairIsBehind};
+  return ranking;
 }
 
 RegionHealth::Ranking RegionHealth::RankWithoutPair(const std::string& listener) const {
@@ -96,7 +115,7 @@ RegionHealth::Ranking RegionHealth::RankWithoutPair(const std::string& listener)
 }
 
 std::string RegionHealth::problem() const {
-  const Ranking own = now_ >= pair_counts_from_ ? Rank() : RankWithoutPair("");
+  const Ranking own = RankAt(now_, "");
   if (own.rank == RegionRank::kDown) return own.reason;
   for (const auto& [region, peer] : facts_.peers) {
     if (peer.rank && *peer.rank < own.rank && peer.has_all) {

@@ -67,6 +67,8 @@ class RegionHealth {
     std::optional<Micros> excused_since;
   };
 
+  // Only the pair's troubles that count at the time `at` are included.
+  Ranking RankAt(Micros at, const std::string& listener) const;
   Ranking RankWithoutLinks() const;
   Ranking RankWithoutPair(const std::string& listener) const;
   const peer::RegionNews::Behind* BehindOf(const std::string& region) const;
@@ -77,8 +79,9 @@ class RegionHealth {
   std::optional<peer::RegionNews> news_;
   std::optional<Micros> full_since_;
   bool ahead_ = false;
-  bool pair_behind_ = false;
-  Micros pair_counts_from_ = 0;
+  // Each has a value while the pair has this trouble: the time from which the node yields for it.
+  std::optional<Micros> pair_behind_;
+  std::optional<Micros> pair_idle_;    // No daemon renews the rows.
   std::map<std::string, Debt> debts_;  // One for each peer.
 };
 

@@ -179,7 +179,10 @@ void RegionWatch::Answer(const peer::Report& report, peer::ReportResult& result)
   if (Keeper() != nullptr && now >= next_news_) {
     next_news_ = now + kRegionNewsEvery_us;
     news_ = census_->News(directory_->Base(), now);
-    if (pair_ != nullptr) news_.set_pair(pair_->state());
+    if (pair_ != nullptr) {
+      news_.set_pair(pair_->state());
+      news_.set_daemon(pair_->daemon());
+    }
     news_.set_pending(now - leads_since_ < LinkCensus::kLapse_us);
     for (const auto& [name, entry] : keeper_->ledger()) {
       if (TellsMoreThanMap(entry)) *news_.add_remembered() = entry;

@@ -246,6 +246,67 @@ TEST_F(RegionWatchTest, ALatePairCountsAtOnceAfterAStartAndOtherwiseAfterANotice
   EXPECT_EQ(problem_later(peer::RegionNews::PAIR_BEHIND), "");
 }
 
+// One of two regions that hear each other's rank of the step before.
+struct PairedRegion {
+  enum Daemon { kSound, kCopies, kLacksPostgres, kAbsent, kStates };
+
+  void Step(RegionRank other, Micros now) {
+    peer::RegionNews news;
+    if (daemon != kSound) news.set_pair(peer::RegionNews::PAIR_BEHIND);
+    if (daemon == kLacksPostgres) news.set_daemon(peer::RegionNews::DAEMON_UNKNOWN);
+    if (daemon == kAbsent) news.set_daemon(peer::RegionNews::DAEMON_ABSENT);
+    followed |= daemon <= kCopies;
+    health.TakeNews(news, now);
+    health.Update({.peers = {{"other", {.rank = other, .has_all = true}}}}, now);
+  }
+  bool serves() const { return health.problem().empty(); }
+  bool MustYieldTo(const PairedRegion& other) const {
+    if (other.daemon == kSound) return daemon != kSound;
+    return other.daemon == kCopies && (daemon == kAbsent || !followed);
+  }
+
+  int daemon = kSound;
+  bool followed = false;  // Since the region's start.
+  RegionHealth health;
+};
+
+// An event gives one region's daemon a state, with or without a restart of that region.
+void ExplorePairedRegions(PairedRegion east, PairedRegion west, Micros now, int events,
+                          const std::string& story) {
+  for (int step = 0; step < 5; ++step, now += RegionHealth::kPatience_us) {
+    const RegionRank of_east = east.health.Rank().rank;
+    east.Step(west.health.Rank().rank, now);
+    west.Step(of_east, now);
+    ASSERT_TRUE(east.serves() || west.serves()) << story;
+  }
+  for (const auto& [one, other] : {std::pair(&east, &west), std::pair(&west, &east)}) {
+    ASSERT_FALSE(one->MustYieldTo(*other) && one->serves()) << story;
+    ASSERT_TRUE(one->daemon > PairedRegion::kCopies || one->MustYieldTo(*other) || one->serves())
+        << story;
+  }
+  for (int event = 0; events > 0 && event < 4 * PairedRegion::kStates; ++event) {
+    PairedRegion next[] = {east, west};
+    if (event / 2 % 2 == 1) next[event % 2] = PairedRegion();
+    next[event % 2].daemon = event / 4;
+    ASSERT_NO_FATAL_FAILURE(ExplorePairedRegions(next[0], next[1], now, events - 1,
+                                                 story + " " + std::to_string(event)));
+  }
+}
+
+TEST(PairedRegionsTest, ARegionWithoutADaemonYieldsToOneThatCopiesAndOneAlwaysServes) {
+  ExplorePairedRegions({}, {}, 0, 3, "events:");
+}
+
+TEST(PairedRegionsTest, ASurvivorWithoutPostgresOrDaemonStillBeatsARegionThatReturns) {
+  for (const int trouble : {PairedRegion::kLacksPostgres, PairedRegion::kAbsent}) {
+    PairedRegion survivor;
+    survivor.Step(RegionRank::kReturned, 0);
+    survivor.daemon = trouble;
+    survivor.Step(RegionRank::kReturned, 1);
+    EXPECT_EQ(survivor.health.Rank().rank, RegionRank::kReconnected);
+  }
+}
+
 TEST_F(RegionWatchTest, WarnsOfLinksThatFailOrLagLong) {
   const auto warnings_of = [this](const api::LinkStatus& link) {
     ReportAll(link);

@@ -9,7 +9,7 @@
 // bulletin. Mappings with a query do not count. It is 0 if there was no commit.
 //
 // Nodes take the `health` "follows" for a sound pair (node/regions/pair_watch.h), unless `partial`
-// says that a table still lacks rows.
+// says that a table still lacks rows. They read `following` too.
 //
 // Threads: any; blocks.
 #pragma once

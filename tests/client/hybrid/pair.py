@@ -232,6 +232,13 @@ class Daemon:
     def __init__(self, config, log, programs=BIN):
         self.config, self.log, self.programs, self.process = config, log, programs, None
 
+    def init(self, url, tables, slot, endpoint, port=None, more=""):
+        """Replaces the file by the one that `init --fresh` writes. `more` is added to its last mapping."""
+        self.port = port or free_ports(1)
+        text = subprocess.check_output([self.programs / "fastpath-pair", "init", url, "--fresh", "--tables", tables, "--slot", slot,
+                                        "--endpoints", endpoint, "--listen", f"127.0.0.1:{self.port}"], text=True)
+        self.config.write_text(f"{text}{more}\n", encoding="utf-8")
+
     def start(self, *arguments):
         with open(self.log, "ab") as log:
             self.process = subprocess.Popen([self.programs / "fastpath-pair", "run", "--config", self.config, *arguments],

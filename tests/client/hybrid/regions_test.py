@@ -94,6 +94,28 @@ class RegionsTest(unittest.TestCase):
         pair.eventually("west yields to east", lambda: "pair is behind PostgreSQL" in west.ask("/healthz/region")[1])
         self.assertEqual(east.ask("/healthz/region")[0], 200)
 
+    def test_a_region_that_returns_without_its_daemon_yields_to_one_that_copies(self):
+        self.primary.run("CREATE TABLE orders (id int PRIMARY KEY); INSERT INTO orders VALUES (1)")
+        east, west = self.regions
+        east_pair, west_pair = (self.daemon(region, "orders") for region in self.regions)
+        for region, daemon in ((east, east_pair), (west, west_pair)):
+            daemon.init(f"host=127.0.0.1 port={self.port} dbname=postgres user=pair", "orders", f"fastpath_{region.name}", region.endpoint)
+            daemon.start()
+            self.await_orders(region, 1)
+        east_pair.kill()
+        east.kill()
+        west_pair.end()
+        west_pair.do("drop", "--slot-only")
+        self.primary.run("INSERT INTO orders SELECT generate_series(2, 4000)")
+        west_pair.start("--backfill-rows-per-second", "1")
+        pair.eventually("west copies again", lambda: west_pair.said("all_rows_are_copied_again"))
+        pair.eventually("west is behind", lambda: "\nfastpath_region_rank 1\n" in west.ask("/metrics")[1])
+        east.start()
+        pair.eventually("east yields", lambda: "no daemon follows it; region west can serve better" in east.ask("/healthz/region")[1])
+        self.assertEqual(west.ask("/healthz/region")[0], 200)
+        east_pair.start()
+        pair.eventually("east serves", lambda: east.ask("/healthz/region")[0] == 200)
+
     def test_a_global_table_gets_neither_fences_nor_write_behind(self):
         west = self.regions[1]
         self.regions.create("carts", "--partition-key", "id:N")
