@@ -57,8 +57,7 @@ absl::StatusOr<ModeSession> ModeSession::Open(client::Client& client, ModeSessio
 absl::Status ModeSession::Lock() {
   const uint64_t lock = model::XxHash64("fastpath-pair modes " + records_.pair(), 0) >> 1;
   const std::string sql = absl::StrCat(
-      "SET client_min_messages = error; SET idle_session_timeout = 0; SET tcp_keepalives_idle = "
-      "10; "
+      "SET client_min_messages = error; SET tcp_keepalives_idle = 10; "
       "SET tcp_keepalives_interval = 3; SET tcp_keepalives_count = 3; SELECT "
       "pg_catalog.pg_try_advisory_lock(",
       lock, ")");

@@ -3,6 +3,7 @@
 #include <libpq-fe.h>
 
 #include "absl/strings/str_cat.h"
+#include "client/hybrid/postgres/settings.h"
 
 namespace fastpath::hybrid {
 
@@ -10,15 +11,18 @@ absl::StatusOr<HiddenReadOnly> FindHiddenReadOnly(Postgres& postgres) {
   constexpr char kTrying[] = "find out whether the server is read-only";
   const absl::StatusOr<Rows> hidden = postgres.Query(
       "SELECT pg_catalog.has_function_privilege('pg_catalog.pg_show_all_file_settings()', "
-      "'EXECUTE') FROM pg_catalog.pg_settings WHERE name = 'default_transaction_read_only' "
+      "'EXECUTE'), pg_catalog.has_function_privilege(session_user, "
+      "'pg_catalog.pg_show_all_file_settings()', 'EXECUTE') "
+      "FROM pg_catalog.pg_settings WHERE name = 'default_transaction_read_only' "
       "AND setting = 'on' AND source IN ('user', 'database user', 'client')",
       kTrying);
   if (!hidden.ok()) return hidden.status();
   if (hidden->size() == 0) return HiddenReadOnly::kNotHidden;
-  if (!hidden->truth(0, 0)) return HiddenReadOnly::kUnknown;
+  if (!hidden->truth(0, 0) && !hidden->truth(0, 1)) return HiddenReadOnly::kUnknown;
   const absl::StatusOr<Rows> last = postgres.Query(
-      "SELECT setting ~* '^(on|t|y|1)' FROM pg_catalog.pg_show_all_file_settings() "
-      "WHERE name ILIKE 'default_transaction_read_only' ORDER BY seqno DESC LIMIT 1",
+      absl::StrCat(hidden->truth(0, 0) ? "" : kAsLoginRole,
+                   "SELECT setting ~* '^(on|t|y|1)' FROM pg_catalog.pg_show_all_file_settings() "
+                   "WHERE name ILIKE 'default_transaction_read_only' ORDER BY seqno DESC LIMIT 1"),
       kTrying);
   if (!last.ok()) return last.status();
   return last->size() == 1 && last->truth(0, 0) ? HiddenReadOnly::kOn : HiddenReadOnly::kOff;

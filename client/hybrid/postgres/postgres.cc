@@ -74,6 +74,15 @@ absl::StatusOr<Postgres> OverruleEnvironment(absl::StatusOr<Postgres> made) {
   return set.ok() ? std::move(made) : absl::UnavailableError(set.status().message());
 }
 
+// The pair has time limits of its own. These settings are not among the connection's options,
+// because a server refuses options that it does not know, and the repository resets lock_timeout.
+std::string SqlAgainstTimeouts(const pg_conn* connection) {
+  const int major = PQserverVersion(connection) / 10'000;
+  return absl::StrCat(major >= 17 ? "SET transaction_timeout = 0; " : "",
+                      major >= 14 ? "SET idle_session_timeout = 0; " : "",
+                      "SET lock_timeout = 0; ");
+}
+
 std::string ErrorText(const std::string& trying, const std::string& where, const std::string& state,
                       const std::string& message) {
   const std::string advice = Advice(state, message);
@@ -161,7 +170,7 @@ absl::StatusOr<Postgres> Postgres::Connect(const PostgresOptions& options, Link 
 
 absl::StatusOr<Postgres> Postgres::ConnectPlainly() const {
   Settings settings = SettingsLike(raw());
-  settings.erase("options");
+  settings["options"] = "-c statement_timeout=0 -c client_min_messages=notice";
   const PostgresOptions options{
       .statement_limit = kGreetingLimit, .stop = stop_, .stop_token = stop_token_};
   return Postgres(ConnectNow(settings), options).Greet(options, "connect");
@@ -174,11 +183,12 @@ absl::StatusOr<Postgres> Postgres::Greet(const PostgresOptions& options,
   // Such a database holds any bytes. Asked for UTF-8, it fails the whole statement, or the stream,
   // at the first value that is not.
   const bool any_bytes = HasParameter(raw(), "server_encoding", "SQL_ASCII");
-  const absl::StatusOr<Rows> session = Query(
-      absl::StrCat(any_bytes ? "SET client_encoding = 'SQL_ASCII'; " : "",
-                   "SET jit = off; ",  // Compiling takes far longer than the pair's statements.
-                   "SELECT pg_catalog.pg_backend_pid(), pg_catalog.pg_postmaster_start_time()"),
-      trying, kGreetingLimit);
+  const absl::StatusOr<Rows> session =
+      Query(absl::StrCat(
+                SqlAgainstTimeouts(raw()), any_bytes ? "SET client_encoding = 'SQL_ASCII'; " : "",
+                "SET jit = off; ",  // Compiling takes far longer than the pair's statements.
+                "SELECT pg_catalog.pg_backend_pid(), pg_catalog.pg_postmaster_start_time()"),
+            trying, kGreetingLimit);
   if (absl::IsDeadlineExceeded(session.status())) {
     return absl::UnavailableError(session.status().message());
   }

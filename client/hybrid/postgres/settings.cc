@@ -24,6 +24,12 @@ constexpr char kSettings[] =
     " -c datestyle=ISO -c intervalstyle=iso_8601 -c extra_float_digits=3 -c bytea_output=hex"
     " -c timezone=UTC -c row_security=off -c standard_conforming_strings=on"
     " -c idle_in_transaction_session_timeout=0 -c statement_timeout=0";
+// PostgreSQL's defaults, on which the statements rely. A role or a database may carry other values.
+constexpr char kAssumedDefaults[] =
+    " -c default_transaction_isolation=read\\ committed -c default_transaction_deferrable=off"
+    " -c array_nulls=on -c gin_fuzzy_search_limit=0 -c exit_on_error=off"
+    " -c default_table_access_method=heap -c client_min_messages=notice"
+    " -c debug_print_parse=off -c debug_print_rewritten=off -c debug_print_plan=off";
 // If the connection is dead, PostgreSQL frees the slot after this time.
 constexpr char kReplicationSettings[] = " -c wal_sender_timeout=10s";
 
@@ -128,7 +134,8 @@ absl::StatusOr<Settings> SettingsFor(const PostgresOptions& options, Link link) 
   }
   (*settings)["application_name"] = "fastpath-pair";
   (*settings)["client_encoding"] = "UTF8";
-  (*settings)["options"] = absl::StrCat(kServerKeepalives, (*settings)["options"], kSettings);
+  (*settings)["options"] =
+      absl::StrCat(kServerKeepalives, (*settings)["options"], kSettings, kAssumedDefaults);
   if (link == Link::kReplication) {
     (*settings)["replication"] = "database";
     (*settings)["options"] += kReplicationSettings;

@@ -13,6 +13,11 @@ namespace fastpath::hybrid {
 
 using Settings = std::map<std::string, std::string>;  // By libpq's keywords.
 
+// With the setting `role`, a session has another role's rights, which it may need for the tables.
+// But the pair's processes and the right to replicate belong to the role that has logged in. Put
+// this before a statement that needs those, outside of a transaction.
+inline constexpr char kAsLoginRole[] = "SET LOCAL ROLE NONE; ";
+
 // The result has `target_session_attrs` only if the address has it.
 absl::StatusOr<Settings> SettingsFor(const PostgresOptions& options, Link link);
 // For an ordinary connection to the same address as `connection`, with the same role.

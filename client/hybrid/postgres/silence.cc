@@ -47,7 +47,12 @@ class Silence::Probe {
       }
     }
     if (PQflush(raw()) < 0 || PQconsumeInput(raw()) == 0) return Failed();
-    return PQisBusy(raw()) != 0 ? Finding::kNoneYet : Judge(Rows(PQgetResult(raw())));
+    while (PQisBusy(raw()) == 0) {
+      pg_result* const result = PQgetResult(raw());
+      const Rows answer(result);
+      if (PQresultStatus(result) != PGRES_COMMAND_OK) return Judge(answer);
+    }
+    return Finding::kNoneYet;
   }
 
  private:
@@ -59,7 +64,7 @@ class Silence::Probe {
     const char* const idle = session_.streams ? "wait_event_type IN ('Client', 'Activity')"
                                               : "wait_event IN ('ClientRead', 'ClientWrite')";
     const std::string sql =
-        absl::StrCat("SELECT pg_catalog.pg_postmaster_start_time(), (SELECT (", idle,
+        absl::StrCat(kAsLoginRole, "SELECT pg_catalog.pg_postmaster_start_time(), (SELECT (", idle,
                      ") IS TRUE FROM pg_catalog.pg_stat_get_activity(", session_.process, "))");
     return PQsetnonblocking(raw(), 1) == 0 && PQsendQuery(raw(), sql.c_str()) == 1;
   }

@@ -14,6 +14,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/hybrid/postgres/settings.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/workers/worker.h"
 
@@ -122,7 +123,7 @@ class GiveWay::Watcher {
     const std::chrono::duration<double> age =
         std::chrono::steady_clock::now() - reader.known_since - std::chrono::seconds(1);
     const absl::StatusOr<Rows> rows = postgres_->Query(
-        absl::StrCat("SELECT backend_start", kOwnProcesses, reader.pid,
+        absl::StrCat(kAsLoginRole, "SELECT backend_start", kOwnProcesses, reader.pid,
                      " AND backend_start < pg_catalog.clock_timestamp() - interval '1 s' * ",
                      age.count()),
         "look for a reader of the pair");
@@ -138,9 +139,10 @@ class GiveWay::Watcher {
       reader->gave_way = true;
     }
     return postgres_
-        ->Query(absl::StrCat("SELECT pg_catalog.pg_terminate_backend(pid)", kOwnProcesses,
-                             reader->pid, " AND backend_start = ", postgres_->Quote(start)),
-                "end a reader of the pair that another session waits for")
+        ->Query(
+            absl::StrCat(kAsLoginRole, "SELECT pg_catalog.pg_terminate_backend(pid)", kOwnProcesses,
+                         reader->pid, " AND backend_start = ", postgres_->Quote(start)),
+            "end a reader of the pair that another session waits for")
         .status();
   }
 

@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "client/hybrid/postgres/settings.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/postgres/times.h"
 #include "client/hybrid/workers/worker.h"
@@ -107,9 +108,10 @@ absl::StatusOr<std::optional<SlotState>> FreeSlot(Postgres& postgres, const std:
     if (absl::Status status = CheckIsOurs(**slot, name, known); !status.ok()) return status;
     if ((*slot)->process == 0) return slot;
     if (i == 0) spdlog::warn("ends_old_stream slot={} process={}", name, (*slot)->process);
-    const absl::StatusOr<Rows> ended = postgres.Query(
-        absl::StrCat("SELECT pg_catalog.pg_terminate_backend(", (*slot)->process, ")"),
-        absl::StrCat("end the process that reads the replication slot ", name));
+    const absl::StatusOr<Rows> ended =
+        postgres.Query(absl::StrCat(kAsLoginRole, "SELECT pg_catalog.pg_terminate_backend(",
+                                    (*slot)->process, ")"),
+                       absl::StrCat("end the process that reads the replication slot ", name));
     if (!ended.ok()) return ended.status();
     SleepFor(kFreePause);
   }
@@ -227,7 +229,7 @@ absl::Status CheckSlotIsOurs(Postgres& postgres, const std::string& name, bool k
 absl::StatusOr<bool> DropSlot(Postgres& postgres, const std::string& name) {
   if (absl::Status status = CheckSlotIsOurs(postgres, name, true); !status.ok()) return status;
   const absl::StatusOr<Rows> rows = postgres.Query(
-      absl::StrCat("SELECT pg_catalog.pg_drop_replication_slot(slot_name) FROM ",
+      absl::StrCat(kAsLoginRole, "SELECT pg_catalog.pg_drop_replication_slot(slot_name) FROM ",
                    "pg_catalog.pg_replication_slots WHERE slot_name = ", postgres.Quote(name)),
       absl::StrCat("drop the replication slot ", name));
   if (!rows.ok()) return rows.status();
@@ -240,8 +242,8 @@ absl::Status AdvanceSlot(const PostgresOptions& options, const std::string& name
   const absl::StatusOr<std::optional<SlotState>> slot = FreeSlot(*postgres, name, true);
   if (!slot.ok() || !*slot || (*slot)->confirmed >= position) return slot.status();
   return postgres
-      ->Query(absl::StrCat("SELECT pg_catalog.pg_replication_slot_advance(", postgres->Quote(name),
-                           ", '", LsnText(position), "')"),
+      ->Query(absl::StrCat(kAsLoginRole, "SELECT pg_catalog.pg_replication_slot_advance(",
+                           postgres->Quote(name), ", '", LsnText(position), "')"),
               absl::StrCat("move the replication slot ", name))
       .status();
 }

@@ -21,7 +21,8 @@ constexpr std::chrono::seconds kSetupLimit{5};
 constexpr char kSetUpSession[] =
     "SELECT concat(pg_postmaster_start_time(), ' ', stats_reset),"
     " set_config('application_name', 'fastpath-repository', false),"
-    " set_config('jit', NULL, false),"  // The default again, for reports.
+    " set_config('jit', NULL, false),"           // The default again, for reports.
+    " set_config('lock_timeout', NULL, false),"  // The application's choice.
     " set_config('client_connection_check_interval', '250ms', false),"
     " set_config('idle_in_transaction_session_timeout', '10s', false)"
     " FROM pg_catalog.pg_stat_archiver";

@@ -11,6 +11,7 @@
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/projector/slot.h"
 #include "client/hybrid/setup/check_tables.h"
+#include "client/hybrid/setup/session_settings.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -26,22 +27,24 @@ struct NeededFunction {
   const char* name;
   const char* arguments;    // For a trial. Null: a call would change something.
   bool only_fresh = false;  // Without fresh reads, the pair only gets slower.
+  bool as_login = false;    // It is called with kAsLoginRole.
 };
-constexpr NeededFunction kNeededFunctions[] = {{"pg_blocking_pids", "0"},
-                                               {"pg_conf_load_time", ""},
-                                               {"pg_current_snapshot", ""},
-                                               {"pg_current_wal_flush_lsn", ""},
-                                               {"pg_current_wal_insert_lsn", ""},
-                                               {"pg_current_wal_lsn", ""},
-                                               {"pg_drop_replication_slot", nullptr},
-                                               {"pg_export_snapshot", "", true},
-                                               {"pg_lock_status", ""},
-                                               {"pg_logical_emit_message", nullptr, true},
-                                               {"pg_relation_size", "'pg_catalog.pg_class'"},
-                                               {"pg_replication_slot_advance", nullptr},
-                                               {"pg_stat_get_activity", "0"},
-                                               {"pg_terminate_backend", nullptr},
-                                               {"pg_wal_lsn_diff", "'0/0', '0/0'"}};
+constexpr NeededFunction kNeededFunctions[] = {
+    {"pg_blocking_pids", "0"},
+    {"pg_conf_load_time", ""},
+    {"pg_current_snapshot", ""},
+    {"pg_current_wal_flush_lsn", ""},
+    {"pg_current_wal_insert_lsn", ""},
+    {"pg_current_wal_lsn", ""},
+    {"pg_drop_replication_slot", nullptr, false, true},
+    {"pg_export_snapshot", "", true},
+    {"pg_lock_status", ""},
+    {"pg_logical_emit_message", nullptr, true},
+    {"pg_relation_size", "'pg_catalog.pg_class'"},
+    {"pg_replication_slot_advance", nullptr, false, true},
+    {"pg_stat_get_activity", "0"},
+    {"pg_terminate_backend", nullptr, false, true},
+    {"pg_wal_lsn_diff", "'0/0', '0/0'"}};
 
 // The result of kFactsQuery: the server and the role.
 struct Facts {
@@ -56,6 +59,7 @@ struct Facts {
   bool replication = false;
   bool may_create = false;  // In the database: a publication.
   std::string role;
+  std::string login;  // It differs from `role` if the session has the setting of that name.
   std::string database;
   Service service = Service::kOwn;
   std::string prepared;    // The oldest prepared transaction; empty: there is none.
@@ -73,7 +77,7 @@ SELECT current_setting('server_version_num'), current_setting('server_version'),
   current_setting('max_slot_wal_keep_size'),
   pg_is_in_recovery(), r.rolsuper,
   r.rolreplication OR EXISTS (SELECT FROM pg_roles g WHERE g.rolname = 'rds_replication'
-    AND pg_has_role(current_user, g.oid, 'USAGE')),
+    AND pg_has_role(session_user, g.oid, 'USAGE')),
   has_database_privilege(current_database(), 'CREATE'), current_user, current_database(),
   CASE WHEN EXISTS (SELECT FROM pg_roles WHERE rolname = 'rds_superuser') THEN
       CASE WHEN EXISTS (SELECT FROM pg_proc WHERE proname ^@ 'aurora_') THEN 'aurora' ELSE 'rds' END
@@ -83,8 +87,8 @@ SELECT current_setting('server_version_num'), current_setting('server_version'),
     WHEN EXISTS (SELECT FROM pg_roles WHERE rolname = 'azure_pg_admin') THEN 'azure' END,
   (SELECT gid FROM pg_prepared_xacts WHERE database = current_database() ORDER BY prepared LIMIT 1),
   current_setting('default_transaction_read_only') = 'on',
-  nullif(current_setting('idle_replication_slot_timeout', true), '0')
-FROM pg_roles r WHERE r.rolname = current_user)";
+  nullif(current_setting('idle_replication_slot_timeout', true), '0'), session_user
+FROM pg_roles r WHERE r.rolname = session_user)";
 
 Service ServiceOf(std::string_view name) {
   return name == "rds"        ? Service::kRds
@@ -116,6 +120,7 @@ absl::StatusOr<Facts> ReadFacts(Postgres& postgres, const std::string& slot) {
                .replication = rows->truth(0, 10),
                .may_create = rows->truth(0, 11),
                .role = text(12),
+               .login = text(18),
                .database = text(13),
                .service = ServiceOf(rows->text(0, 14)),
                .prepared = text(15),
@@ -198,6 +203,7 @@ class Checker {
     CheckRole();
     absl::Status status = CheckHazards();
     if (status.ok()) status = CheckFunctions();
+    if (status.ok()) status = CheckSessionSettings(postgres_, found_);
     if (status.ok()) {
       status =
           CheckTables(postgres_, options_,
@@ -228,17 +234,19 @@ class Checker {
 };
 
 absl::Status Checker::CheckFunction(const NeededFunction& function, const char* who_needs) {
-  const absl::StatusOr<Rows> denied = postgres_.Query(
-      absl::StrCat("SELECT oid::regprocedure FROM pg_proc WHERE pronamespace = "
-                   "'pg_catalog'::regnamespace AND proname = '",
-                   function.name, "' AND NOT has_function_privilege(oid, 'EXECUTE') ORDER BY oid"),
-      "read the rights on functions");
+  const std::string& caller = function.as_login ? facts_.login : facts_.role;
+  const absl::StatusOr<Rows> denied =
+      postgres_.Query(absl::StrCat("SELECT oid::regprocedure FROM pg_proc WHERE pronamespace = "
+                                   "'pg_catalog'::regnamespace AND proname = '",
+                                   function.name, "' AND NOT has_function_privilege(",
+                                   postgres_.Quote(caller), ", oid, 'EXECUTE') ORDER BY oid"),
+                      "read the rights on functions");
   if (!denied.ok()) return denied.status();
   for (int i = 0; i < denied->size(); ++i) {
     const std::string name(denied->text(i, 0));
     found_.lacks.push_back({.what = absl::StrCat(who_needs, " the right to call ", name),
                             .sql = absl::StrCat("GRANT EXECUTE ON FUNCTION pg_catalog.", name,
-                                                " TO ", Postgres::QuoteName(facts_.role), ";")});
+                                                " TO ", Postgres::QuoteName(caller), ";")});
   }
   if (denied->size() > 0 || function.arguments == nullptr || facts_.standby)
     return absl::OkStatus();
@@ -326,8 +334,13 @@ void Checker::CheckRoom() {
 }
 
 void Checker::CheckRole() {
-  const std::string role = Postgres::QuoteName(facts_.role);
-  Lack lack{.what = absl::StrCat("the role ", facts_.role, " may not replicate")};
+  if (facts_.login != facts_.role) {
+    found_.notes.push_back(
+        absl::StrCat("the role ", facts_.login, " acts as ", facts_.role,
+                     " (the setting `role`), except for replication and for its own sessions"));
+  }
+  const std::string role = Postgres::QuoteName(facts_.login);
+  Lack lack{.what = absl::StrCat("the role ", facts_.login, " may not replicate")};
   if (facts_.service == Service::kNeon) {
     lack.remedy = "use a role that was made with Neon's console, CLI or API";
   } else if (facts_.service == Service::kRds || facts_.service == Service::kAurora) {
@@ -336,7 +349,7 @@ void Checker::CheckRole() {
     lack.sql = absl::StrCat("ALTER ROLE ", role, " REPLICATION;");
   }
   Judge(facts_.superuser || facts_.replication,
-        absl::StrCat("the role ", facts_.role, " may replicate"), std::move(lack));
+        absl::StrCat("the role ", facts_.login, " may replicate"), std::move(lack));
 }
 
 absl::Status Checker::CheckHazards() {

@@ -47,7 +47,8 @@ pair_suite(hybrid_migrations_pg18 ${here}/on_postgres_18 ${python}
 pair_suite(hybrid_queries ${python} ${here}/queries/queries_test.py)
 pair_suite(hybrid_queries_pg18 ${here}/on_postgres_18 ${python}
            ${here}/queries/queries_test.py --first 1001)
-foreach(suite catalogue servers)
+pair_suite(hybrid_role_settings ${python} ${here}/role_settings_test.py)
+foreach(suite catalogue servers role_settings)
   pair_suite(hybrid_${suite}_pg18 ${here}/on_postgres_18 ${python} ${here}/${suite}_test.py --second-server)
 endforeach()
 
