@@ -231,6 +231,7 @@ absl::StatusOr<Start> Daemon::Prepare(Mappings& mappings) {
   absl::StatusOr<Postgres> postgres = Postgres::Connect(postgres_);
   if (!postgres.ok()) return postgres.status();
   server_started_ = postgres->server_started();
+  counters_.server = MarkOfServer(server_started_);
   const absl::StatusOr<bool> new_pair = CheckServer(*postgres);
   if (!new_pair.ok()) return new_pair.status();
   absl::Status status = mappings.Publish(*new_pair);

@@ -9,6 +9,7 @@
 #include "client/hybrid/postgres/times.h"
 #include "client/hybrid/projector/health.h"
 #include "client/hybrid/state/record_fields.h"
+#include "partition/model/key.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -53,6 +54,11 @@ uint64_t Bulletin::LagMsOf(const std::string& mapping) const {
   return found == lags_ms.end() ? lag_ms : found->second;
 }
 
+// JavaScript's SDK refuses numbers of more than 53 bits.
+uint64_t MarkOfServer(const std::string& server_started) {
+  return model::XxHash64(server_started, 0) >> 12 | 1;
+}
+
 absl::Status WriteBulletin(client::Client& client, const std::string& pair,
                            const std::string& daemon, Counters& counters) {
   std::vector<std::string> errors;
@@ -65,6 +71,7 @@ absl::Status WriteBulletin(client::Client& client, const std::string& pair,
       client::MakeItem({{"key", pair + "/status"},
                         {"at", NowS()},
                         {"daemon", daemon},
+                        {"server", counters.server.load()},
                         {"following", health.alive},
                         {"health", health.words},
                         {"partial", counters.mappings_partial > 0},
@@ -87,6 +94,7 @@ absl::StatusOr<std::optional<Bulletin>> ReadBulletin(client::Client& client,
   Bulletin read{static_cast<int64_t>(NumberAt(item, "at")), TruthAt(item, "following"),
                 TextAt(item, "health"), NumberAt(item, "lag_ms"), TextsAt(item, "warnings")};
   read.daemon = TextAt(item, "daemon");
+  read.server = NumberAt(item, "server");
   for (const std::string& error : TextsAt(item, "errors")) {
     const std::vector<std::string> parts = absl::StrSplit(error, absl::MaxSplits(' ', 2));
     if (parts.size() == 3) read.errors[parts[1]] = {NumberOf<int64_t>(parts[0]), parts[2]};

@@ -3,7 +3,7 @@
 //
 //   PAIR/status   {at: N, following: BOOL, health: S, lag_ms: N, warnings: L of S,
 //                  errors: L of "TIME MAPPING TEXT", delay_us: N, lags: L of "MS MAPPING",
-//                  partial: BOOL, daemon: S}
+//                  partial: BOOL, daemon: S, server: N}
 //
 // `delay_us` is for repositories: the mean time from a commit to its first item, since the last
 // bulletin. Mappings with a query do not count. It is 0 if there was no commit.
@@ -35,9 +35,13 @@ struct Bulletin {
   std::map<std::string, Notices::Error> errors;  // By mapping; the stream's under "".
   std::map<std::string, uint64_t> lags_ms;       // The latest mappings; all others under "".
   std::string daemon = {};  // As the lease names its writer. Earlier releases leave it empty.
+  uint64_t server = 0;      // The mark of the stream's server. Earlier releases leave it 0.
 
   uint64_t LagMsOf(const std::string& mapping) const;
 };
+
+// Never-change. It differs between a server and its clone, since it comes from the start time.
+uint64_t MarkOfServer(const std::string& server_started);
 
 // Keeps at most 100 warnings and 100 errors.
 absl::Status WriteBulletin(client::Client& client, const std::string& pair,

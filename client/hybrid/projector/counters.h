@@ -40,6 +40,7 @@ struct Counters {
   Count delays_us{0};
   Count in_flight{0};  // Row changes on their way to Fastpath.
   Count generation{0};
+  Count server{0};        // As Bulletin::server.
   Count wal_retained{0};  // Bytes of log that PostgreSQL keeps for the slot.
   Count wal_left{0};      // How many more it may keep. 0: no limit is known.
   // At `unread_since_us` the log already reached `unread`. Ignore both once `received` is that far.

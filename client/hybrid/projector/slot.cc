@@ -54,29 +54,6 @@ absl::Status CheckLogIsLimited(Postgres& postgres) {
       "it: unlimited_wal = true in [postgres]"));
 }
 
-absl::StatusOr<std::optional<SlotState>> ReadSlot(Postgres& postgres, const std::string& name) {
-  // As JSON, for older servers lack some of the columns.
-  const absl::StatusOr<Rows> rows = postgres.Query(
-      absl::StrCat("SELECT plugin, nullif(database, pg_catalog.current_database()), ",
-                   "confirmed_flush_lsn, wal_status, active_pid, (SELECT application_name FROM ",
-                   "pg_catalog.pg_stat_activity WHERE pid = active_pid), more->>'failover', ",
-                   "more->>'invalidation_reason' FROM pg_catalog.pg_replication_slots s, ",
-                   "pg_catalog.to_jsonb(s) more WHERE slot_name = ", postgres.Quote(name)),
-      absl::StrCat("read the replication slot ", name));
-  if (!rows.ok()) return rows.status();
-  if (rows->size() == 0) return std::nullopt;
-  SlotState slot{std::string(rows->text(0, 0)), std::string(rows->text(0, 1))};
-  // A lost slot may have no position.
-  slot.confirmed = ParseLsn(rows->text(0, 2)).value_or(0);
-  slot.lost = rows->text(0, 3) == "lost" || slot.confirmed == 0 || !rows->null(0, 7);
-  slot.process = rows->null(0, 5) ? 0 : NumberOf<int>(rows->text(0, 4));
-  slot.reader = rows->text(0, 5);
-  slot.failover = rows->text(0, 6) == "true";
-  slot.can_fail_over = !rows->null(0, 6);
-  slot.idle = rows->text(0, 7) == "idle_timeout";
-  return slot;
-}
-
 absl::Status CheckIsOurs(const SlotState& slot, const std::string& name, bool known) {
   std::string why;
   if (slot.plugin != "pgoutput" || !slot.database.empty()) {
@@ -219,6 +196,29 @@ Lsn EndOfTimeline(std::string_view history, uint32_t timeline) {
     return ParseLsn(fields[1]).value_or(0);
   }
   return 0;
+}
+
+absl::StatusOr<std::optional<SlotState>> ReadSlot(Postgres& postgres, const std::string& name) {
+  // As JSON, for older servers lack some of the columns.
+  const absl::StatusOr<Rows> rows = postgres.Query(
+      absl::StrCat("SELECT plugin, nullif(database, pg_catalog.current_database()), ",
+                   "confirmed_flush_lsn, wal_status, active_pid, (SELECT application_name FROM ",
+                   "pg_catalog.pg_stat_activity WHERE pid = active_pid), more->>'failover', ",
+                   "more->>'invalidation_reason' FROM pg_catalog.pg_replication_slots s, ",
+                   "pg_catalog.to_jsonb(s) more WHERE slot_name = ", postgres.Quote(name)),
+      absl::StrCat("read the replication slot ", name));
+  if (!rows.ok()) return rows.status();
+  if (rows->size() == 0) return std::nullopt;
+  SlotState slot{std::string(rows->text(0, 0)), std::string(rows->text(0, 1))};
+  // A lost slot may have no position.
+  slot.confirmed = ParseLsn(rows->text(0, 2)).value_or(0);
+  slot.lost = rows->text(0, 3) == "lost" || slot.confirmed == 0 || !rows->null(0, 7);
+  slot.process = rows->null(0, 5) ? 0 : NumberOf<int>(rows->text(0, 4));
+  slot.reader = rows->text(0, 5);
+  slot.failover = rows->text(0, 6) == "true";
+  slot.can_fail_over = !rows->null(0, 6);
+  slot.idle = rows->text(0, 7) == "idle_timeout";
+  return slot;
 }
 
 absl::Status CheckSlotIsOurs(Postgres& postgres, const std::string& name, bool known) {

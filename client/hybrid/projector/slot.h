@@ -56,6 +56,8 @@ uint32_t NextGeneration(uint32_t last, int64_t now_s);
 // Finds a timeline's end in the text of TIMELINE_HISTORY. 0: it is not there.
 Lsn EndOfTimeline(std::string_view history, uint32_t timeline);
 
+// Nothing: the server has no slot of this name.
+absl::StatusOr<std::optional<SlotState>> ReadSlot(Postgres& postgres, const std::string& name);
 // FailedPrecondition: the slot is another program's or another pair's. `known`: the pair has a
 // record, so one of its own daemons may read the slot.
 absl::Status CheckSlotIsOurs(Postgres& postgres, const std::string& name, bool known);

@@ -161,6 +161,7 @@ Admission::Verdict Admission::Compare(const Place& place) const {
                                        "run `fastpath-pair use` with it")};
   };
   if (!record_) return {true, ""};
+  if (!clones_.doubt().empty()) return outdated(clones_.doubt().c_str());
   if (IsOlderEdit(place.mappings, pair_.mappings)) {
     return outdated(place.mappings.number == 0
                         ? "its file would switch off `fresh`, write-behind or all mappings (a "
@@ -220,7 +221,7 @@ absl::Status Admission::NoteValues(Place& place) {
   const absl::StatusOr<bool> clone = MayBeClone(place);
   if (!clone.ok()) return clone.status();
   if (database_) Note(place, &Place::database, database_->text);
-  if (*clone) place.database.number = 0;
+  if (*clone || (database_ && !clones_.doubt().empty())) place.database.number = 0;
   if (!own_) place.started = pair_.counter;
   place.matched |= HasPairsDatabase();
   return absl::OkStatus();
@@ -228,6 +229,8 @@ absl::Status Admission::NoteValues(Place& place) {
 
 absl::StatusOr<Admission::Verdict> Admission::DecideOnce(bool claim) {
   if (absl::Status status = Read(); !status.ok()) return status;
+  const auto asker = claim ? CloneGuard::Asker::kHolder : CloneGuard::Asker::kStandby;
+  if (absl::Status status = clones_.Examine(pair_, database_, asker); !status.ok()) return status;
   Place place = KnownPlace();
   if (absl::Status status = NoteValues(place); !status.ok()) return status;
   const bool adopted = claim && Compare(place).admitted && Adopt(place);
@@ -254,8 +257,8 @@ absl::StatusOr<Admission::Verdict> Admission::Decide(bool claim) {
 absl::StatusOr<Admission::Verdict> Admission::Look() {
   // The pair's table may be gone for a restore.
   if (absl::Status status = Read(); !status.ok()) return absl::UnavailableError(status.message());
-  const bool unsure =
-      !database_ || (!pair_.database.text.empty() && database_->text != pair_.database.text);
+  const bool unsure = !database_ || !clones_.doubt().empty() ||
+                      (!pair_.database.text.empty() && database_->text != pair_.database.text);
   if (database_ && HasLeft(database_->text))  // `url` may also name the present primary.
     PassOverLastHost(SettingsFor(postgres_, Link::kQueries).value_or(Settings()));
   const absl::Status identified = unsure ? Identify() : absl::OkStatus();
@@ -294,6 +297,9 @@ absl::StatusOr<std::string> Admission::WhyKeptOut() {
   const bool current =
       pair_.address == DigestOfAddress(config_) && place.database.text == pair_.database.text;
   if (!database_ && !current) Identify().IgnoreError();
+  if (absl::Status status = clones_.Examine(pair_, database_, CloneGuard::Asker::kCommand);
+      !status.ok())
+    return status;
   const absl::Status noted = NoteValues(place);
   if (absl::IsFailedPrecondition(noted)) return Words(noted);
   if (!noted.ok()) return noted;
@@ -306,6 +312,14 @@ absl::StatusOr<std::string> Admission::WhyOtherDatabase(bool may_be_next) {
   if (!known.ok()) return known.status();
   if (!*known) return std::string();
   if (absl::Status status = Identify(); !status.ok()) return status;
+  if (absl::Status status = clones_.Examine(pair_, database_, CloneGuard::Asker::kCommand);
+      !status.ok())
+    return status;
+  if (!clones_.doubt().empty()) {
+    return absl::StrCat(
+        "this file may not run the pair: ", clones_.doubt(),
+        ". If the pair has moved to this server, stop its daemons and run `fastpath-pair use`");
+  }
   const Place place = KnownPlace();
   const absl::StatusOr<bool> foreign = IsForeign(place);
   if (!foreign.ok()) return foreign.status();
@@ -325,12 +339,15 @@ absl::Status Admission::Impose() {
     if (status = Read(); !status.ok()) return status;
     const absl::StatusOr<std::string> active = records_.ReadActive();
     if (!active.ok()) return active.status();
+    status = clones_.Examine(pair_, database_, CloneGuard::Asker::kCommand);
+    if (!status.ok()) return status;
     const std::string digest = DigestOfMappings(config_);
-    if (!active->empty() &&
-        (pair_.mappings.text != digest || pair_.database.text != database_->text)) {
+    if (!active->empty() && (pair_.mappings.text != digest ||
+                             pair_.database.text != database_->text || !clones_.doubt().empty())) {
       return absl::FailedPreconditionError(
           absl::StrCat("a daemon with another file is active: end it first (", *active, ")"));
     }
+    if (status = clones_.Overrule(pair_); !status.ok()) return status;
     pair_.mappings = {digest, pair_.counter};
     pair_.MoveTo({database_->text, pair_.counter});
     pair_.address = DigestOfAddress(config_);

@@ -11,6 +11,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "client/hybrid/setup/clone_guard.h"
 #include "client/hybrid/setup/identity.h"
 #include "client/hybrid/state/definition.h"
 
@@ -63,6 +64,7 @@ class Admission {
   Records& records_;
   const PairConfig& config_;
   const PostgresOptions postgres_;
+  CloneGuard clones_{records_, config_, postgres_};
   const std::string host_ = HostName();
   const std::string file_;
   // As this process has last saved it. Two processes may share a place, and differ.

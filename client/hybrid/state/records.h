@@ -16,6 +16,7 @@
 //   PAIR/status            bulletin.h
 //   PAIR/verify/NAME       verify/round.h
 //   PAIR/definition        state/definition.h
+//   PAIR/clones            setup/clone_guard.h
 //   PAIR/replaced          state/replaced_drafts.h
 //   PAIR/modes             state/mode.h
 //   PAIR/compare...        state/compared.h

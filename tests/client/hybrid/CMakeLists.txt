@@ -4,6 +4,7 @@ foreach(suite pieces progress start compare wait http position pgoutput values p
               write_mappings join_query join_plan work backlog turns)
   fastpath_test(hybrid_${suite} ${suite}_test.cc)
 endforeach()
+fastpath_test(hybrid_clone_rule clone_rule_test.cc)
 
 add_executable(hybrid_own_writes own_writes.cc)
 target_link_libraries(hybrid_own_writes PRIVATE fastpath_hybrid)
@@ -47,8 +48,9 @@ pair_suite(hybrid_migrations_pg18 ${here}/on_postgres_18 ${python}
 pair_suite(hybrid_queries ${python} ${here}/queries/queries_test.py)
 pair_suite(hybrid_queries_pg18 ${here}/on_postgres_18 ${python}
            ${here}/queries/queries_test.py --first 1001)
+pair_suite(hybrid_clones ${python} ${here}/clones_test.py)
 pair_suite(hybrid_role_settings ${python} ${here}/role_settings_test.py)
-foreach(suite catalogue servers role_settings)
+foreach(suite catalogue servers role_settings clones)
   pair_suite(hybrid_${suite}_pg18 ${here}/on_postgres_18 ${python} ${here}/${suite}_test.py --second-server)
 endforeach()
 
