@@ -105,7 +105,8 @@ class CurlPool {
       return failure;
     }
     const std::lock_guard lock(mutex_);
-    if (idle_.size() < options_.idle_connections_limit) idle_.push_back(std::move(handle));
+    if (!call.only_connects && idle_.size() < options_.idle_connections_limit)
+      idle_.push_back(std::move(handle));
     return std::move(exchange.answer);
   }
 
@@ -140,6 +141,7 @@ class CurlPool {
     curl_easy_setopt(handle, CURLOPT_URL, (call.origin + call.target).c_str());
     curl_easy_setopt(handle, CURLOPT_PATH_AS_IS, 1L);
     curl_easy_setopt(handle, CURLOPT_CUSTOMREQUEST, call.method.c_str());
+    if (call.only_connects) curl_easy_setopt(handle, CURLOPT_CONNECT_ONLY, 1L);
     if (call.method == "HEAD") curl_easy_setopt(handle, CURLOPT_NOBODY, 1L);
     if (call.method == "PUT" || call.method == "POST") {
       curl_easy_setopt(handle, CURLOPT_POSTFIELDSIZE_LARGE,

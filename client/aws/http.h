@@ -29,6 +29,7 @@ struct HttpCall {
   std::chrono::milliseconds timeout{0};
   // If this is lowered, a longer answer ends the call with ResourceExhausted.
   size_t answer_limit_bytes = kAnswerLimitBytes;
+  bool only_connects = false;  // It checks the certificate too, sends nothing, and has status 0.
 };
 
 struct Url {

@@ -269,7 +269,8 @@ Exit TriggerOnTable(Context& context, TriggerArguments given) {
        .targets = given.concurrency,
        .age_limit = kBacklogAgeLimit + FromSeconds(given.window_s + given.timeout_s),
        .failure_lasts = FromSeconds(given.lease_s),
-       .log = [](const std::string& line) { PrintNote(line); }});
+       .log = [](const std::string& line) { PrintNote(line); },
+       .webhook = !given.url.empty()});
   const auto page = monitoring::ServeMetrics(
       {given.metrics, [&] { return monitor.Metrics(); }, [&] { return monitor.Trouble(); }});
   if (!page.ok()) {

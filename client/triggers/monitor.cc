@@ -15,8 +15,25 @@ constexpr std::chrono::seconds kLogPause{2};
 Monitor::Monitor(Options options) : options_(std::move(options)) {}
 
 void Monitor::SetRunning(bool running) {
-  const std::lock_guard lock(mutex_);
+  if (running) Log(absl::StrCat("joined the group ", options_.group));
+  std::unique_lock lock(mutex_);
   state_.running = running;
+  LogReadiness(std::move(lock));
+}
+
+void Monitor::TargetsEnded() {
+  const std::lock_guard lock(mutex_);
+  state_.ready_targets.clear();
+  state_.failing_shards.clear();
+}
+
+void Monitor::LogReadiness(std::unique_lock<std::mutex> lock) {
+  const bool delivering = state_.running && !state_.ready_targets.empty();
+  if (std::exchange(state_.delivering, delivering) == delivering || !state_.running) return;
+  lock.unlock();
+  Log(delivering
+          ? absl::StrCat("delivering the changes of ", options_.table, " as group ", options_.group)
+          : "warning: the records wait, since " + TroubleOfTargets(0));
 }
 
 void Monitor::SetOutdated(bool outdated) {
@@ -42,12 +59,13 @@ void Monitor::Measured(absl::StatusOr<Backlog> backlog) {
 
 void Monitor::Prepared(size_t target, const absl::Status& status) {
   if (!status.ok()) LogSometimes(kTarget, std::string(status.message()));
-  const std::lock_guard lock(mutex_);
+  std::unique_lock lock(mutex_);
   if (status.ok()) {
     state_.ready_targets.insert(target);
   } else {
     state_.ready_targets.erase(target);
   }
+  LogReadiness(std::move(lock));
 }
 
 void Monitor::Filtered(size_t records) {
@@ -113,11 +131,20 @@ Monitor::State Monitor::Snapshot() const {
   return state;
 }
 
+std::string Monitor::TroubleOfTargets(size_t ready) const {
+  const char* trouble =
+      options_.webhook ? "the webhook has not been reached" : "the handler has not started";
+  if (ready == 0) return trouble;
+  return absl::StrCat(trouble, " in ", options_.targets - ready, " of ", options_.targets,
+                      options_.webhook ? " connections" : " processes");
+}
+
 std::string Monitor::TroubleOf(const State& state) const {
   if (state.outdated) return "the group has a newer --filter, so this worker takes no records";
   if (!state.running) return "the worker is starting or stopping";
   if (options_.now() < state.cluster_fails_until) return "a call failed: " + state.cluster_failure;
-  if (state.ready_targets.size() < options_.targets) return "the handler has not started";
+  if (state.ready_targets.size() < options_.targets)
+    return TroubleOfTargets(state.ready_targets.size());
   if (!state.failing_shards.empty()) {
     return absl::StrCat("the delivery of shard ", *state.failing_shards.begin(), " fails");
   }

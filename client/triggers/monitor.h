@@ -43,11 +43,13 @@ class Monitor {
     std::chrono::milliseconds failure_lasts{0};
     std::function<void(const std::string&)> log;
     std::function<Time()> now = std::chrono::steady_clock::now;
+    bool webhook = false;  // The targets are no processes.
   };
   explicit Monitor(Options options);
 
   void Log(const std::string& line) const { options_.log(line); }
-  void SetRunning(bool running);
+  void SetRunning(bool running);  // Whether the worker is in its group.
+  void TargetsEnded();
   void SetOutdated(bool outdated);  // See group_settings.h.
   void ClusterFailed(const std::string& why);
   void Measured(absl::StatusOr<Backlog> backlog);
@@ -69,6 +71,7 @@ class Monitor {
   enum Topic { kCluster, kTarget, kShard, kTopics };
   struct State {
     bool running = false;
+    bool delivering = false;  // As the log last said.
     bool outdated = false;
     std::set<size_t> ready_targets;
     std::set<uint32_t> failing_shards;
@@ -82,6 +85,9 @@ class Monitor {
 
   State Snapshot() const;
   std::string TroubleOf(const State& state) const;
+  std::string TroubleOfTargets(size_t ready) const;
+  // Scripts wait for the word "delivering", so no other line has it. Releases the lock.
+  void LogReadiness(std::unique_lock<std::mutex> lock);
   // A failure that repeats would flood the log. REQUIRES: `mutex_` is not held.
   void LogSometimes(Topic topic, const std::string& line);
 

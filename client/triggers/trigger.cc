@@ -81,6 +81,7 @@ Result<Nothing> Trigger::Run(const std::function<bool()>& stopped) {
   }
   monitor_.SetRunning(false);
   dispatcher_.Stop();
+  monitor_.TargetsEnded();
   Result<Nothing> left = worker_.Close().Wait();
   Failure end = reading.get();
   if (failed || end.code != api::SHUTTING_DOWN) return end;
@@ -96,10 +97,8 @@ Failure Trigger::Read() {
     if (IsLasting(started.code())) return started.failure();
     monitor_.ClusterFailed(started.message());
   }
-  monitor_.SetRunning(true);
   WarnOfMissingImages(parts_.table.stream());
-  monitor_.Log(
-      absl::StrCat("delivering the changes of ", parts_.table.name(), " as group ", parts_.group));
+  monitor_.SetRunning(true);
   while (true) {
     Result<StreamBatch> batch = worker_.Next().Wait();
     const Result<Nothing> accepted = batch.ok() ? Accept(std::move(*batch)) : batch.failure();

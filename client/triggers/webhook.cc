@@ -34,7 +34,19 @@ class Webhook final : public Target {
         key_(options.secret),
         transport_(std::move(transport)) {}
 
-  absl::Status Prepare(const Abandoned& /*abandoned*/) override { return absl::OkStatus(); }
+  // After the first connection, the invocations show whether the server is there.
+  absl::Status Prepare(const Abandoned& abandoned) override {
+    if (reached_) return absl::OkStatus();
+    const absl::StatusOr<aws::HttpAnswer> http = transport_({.method = "POST",
+                                                             .origin = url_.origin,
+                                                             .abandoned = abandoned,
+                                                             .timeout = timeout_,
+                                                             .only_connects = true});
+    reached_ = http.ok();
+    if (reached_) return absl::OkStatus();
+    return absl::UnavailableError(
+        absl::StrCat("the webhook gave no answer: ", http.status().message()));
+  }
 
   Answer Invoke(std::string_view event, const Abandoned& abandoned) override {
     const std::string timestamp = std::to_string(std::time(nullptr));
@@ -60,6 +72,7 @@ class Webhook final : public Target {
   const std::chrono::milliseconds timeout_;
   const auth::HmacKey key_;
   const aws::Transport transport_;
+  bool reached_ = false;
 };
 
 }  // namespace

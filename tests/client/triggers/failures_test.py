@@ -104,9 +104,19 @@ class Handlers(OneNode):
         worker = self.start("--retries", "0", "--on-failure", "discard")
         worker.says("no such module")
         worker.shows("503 the handler has not started")
+        self.assertNotIn("delivering", worker.log())
         (self.here / "broken").unlink()
+        worker.says("delivering")
         self.handles("a")
         worker.shows("200 ok")
+
+    def test_a_command_that_asks_for_no_event_is_not_delivering(self) -> None:
+        for command in (["false"], ["true"], ["sleep", "600"]):
+            with self.subTest(command):
+                worker = self.launch("--concurrency=1", "--", *command)
+                worker.shows("503 the handler has not started")
+                self.assertEqual(worker.end(), 0)
+                self.assertNotIn("delivering", worker.log())
 
     def test_a_record_that_always_fails_is_found_and_stored_before_the_position_moves(self) -> None:
         failures = self.here / "failures"
@@ -235,12 +245,13 @@ class Webhooks(OneNode):
         self.posts: list[tuple[str, bool, list[str]]] = []
         (self.here / "secret").write_text(SECRET + "\n")
 
-    def serve(self, *script: int) -> None:
+    def serve(self, *script: int) -> Any:
         server: Any = http.server.ThreadingHTTPServer(("127.0.0.1", self.port), Receiver)
         server.script, server.posts = list(script), self.posts
         threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
         self.addCleanup(server.server_close)
         self.addCleanup(server.shutdown)
+        return server
 
     def test_an_absent_or_throttling_server_and_a_redirect_spend_no_retries(self) -> None:
         self.put("a")
@@ -252,6 +263,21 @@ class Webhooks(OneNode):
         self.assertEqual(self.posts, [("/hook?token=hidden", True, ["a"])] * 3)
         self.assertEqual(worker.end(), 0)
         self.assertNotRegex(worker.log(), f"{SECRET}|hidden")
+
+    def test_a_server_must_be_reached_before_the_first_record(self) -> None:
+        worker = self.launch("--url", self.url, "--timeout=60", "--retries=0", "--on-failure=discard", FASTPATH_WEBHOOK_SECRET=SECRET)
+        worker.shows("503 the webhook has not been reached")
+        self.assertNotIn("delivering", worker.log())
+        server = self.serve()
+        worker.says("delivering")
+        worker.shows("200 ok")
+        self.assertEqual(self.posts, [])
+        server.shutdown()
+        server.server_close()
+        self.put("a")
+        worker.shows("503 the delivery of shard")
+        self.serve()
+        eventually("no retry was spent", lambda: worker.metric("records_total", "handled") == 1)
 
     def test_an_error_and_a_timeout_spend_retries(self) -> None:
         self.serve(500, 0)

@@ -21,6 +21,7 @@ class TriggerHealth : public ::testing::Test {
     monitor.Prepared(1, absl::OkStatus());
     ExpectTrouble("not been measured");
     ExpectHealthAfter(std::chrono::seconds(0));
+    log.clear();
   }
 
   void ExpectTrouble(const std::string& words) {
@@ -60,6 +61,26 @@ TEST_F(TriggerHealth, OneShardsSuccessHidesNoOthersFailure) {
   EXPECT_EQ(monitor.Trouble(), "the delivery of shard 1 fails");
   EXPECT_THAT(log, ::testing::ElementsAre("shard 1: an item's data"));
   monitor.Invoked(1, Answer::kAnswered, {1}, {});
+  ExpectHealthAfter(std::chrono::seconds(0));
+}
+
+TEST_F(TriggerHealth, SaysWhenDeliveriesPauseAndResume) {
+  monitor.Prepared(0, absl::UnavailableError("no module"));
+  ExpectTrouble("has not started in 1 of 2 processes");
+  monitor.Prepared(1, absl::UnavailableError("no module"));
+  for (const size_t target : {0, 1, 0}) monitor.Prepared(target, absl::OkStatus());
+  EXPECT_THAT(log, ::testing::ElementsAre("no module", ::testing::HasSubstr("the records wait"),
+                                          "delivering the changes of t as group g"));
+}
+
+TEST_F(TriggerHealth, AWorkerThatJoinsAgainStartsAfresh) {
+  monitor.ShardFailed(1, "before");
+  monitor.SetRunning(false);
+  monitor.TargetsEnded();
+  monitor.SetRunning(true);
+  ExpectTrouble("has not started");
+  EXPECT_EQ(log.back(), "joined the group g");
+  for (const size_t target : {0, 1}) monitor.Prepared(target, absl::OkStatus());
   ExpectHealthAfter(std::chrono::seconds(0));
 }
 

@@ -133,7 +133,7 @@ class OneNode(unittest.TestCase):
         """Starts a worker with one process of handlers/runtime.py."""
         timeout = [] if "--timeout" in options else ["--timeout", "5m"]
         worker = self.launch("--concurrency", "1", "--lease", "3", *timeout, *options, *runtime(self.here), cwd=None, **variables)
-        worker.says("delivering")
+        worker.says("joined the group")
         return worker
 
     def events(self, name: str = "handled") -> list[list[str]]:
