@@ -22,7 +22,7 @@ if(FASTPATH_CLIENT_ONLY)
   return()
 endif()
 
-set(FASTPATH_COLD "client/(monitoring|process|usage)/" "client/cli/([a-z_]*[.]cc|backup/|cluster/|keys/|mirror/|import/import[.]cc)"
+set(FASTPATH_COLD "client/(monitoring|process|rollout|usage)/" "client/cli/([a-z_]*[.]cc|backup/|cluster/|keys/|mirror/|import/import[.]cc)"
                   "client/hybrid/(commands|modes|setup)/")
 
 # The C++ lines of the top README.md.
@@ -68,16 +68,21 @@ fastpath_protos(fastpath_backup backup/manifest.proto backup/filling.proto backu
 target_link_libraries(fastpath_backup PUBLIC fastpath_client fastpath_aws PRIVATE OpenSSL::Crypto ZLIB::ZLIB)
 fastpath_above_model(fastpath_backup)
 
+# The rule for changed settings of triggers, mirrors and pairs.
+add_library(fastpath_rollout STATIC rollout/contender.cc)
+target_link_libraries(fastpath_rollout PUBLIC fastpath_model)
+fastpath_above_model(fastpath_rollout)
+
 # Triggers: stream records for Lambda's handlers and for webhooks.
 file(GLOB triggers CONFIGURE_DEPENDS triggers/*.cc)
 add_library(fastpath_triggers STATIC ${triggers})
-target_link_libraries(fastpath_triggers PUBLIC fastpath_backup fastpath_monitoring)
+target_link_libraries(fastpath_triggers PUBLIC fastpath_backup fastpath_monitoring fastpath_rollout)
 fastpath_above_model(fastpath_triggers)
 
 # Mirrors of tables, through DynamoDB's API.
 file(GLOB mirror CONFIGURE_DEPENDS mirror/*.cc)
 add_library(fastpath_mirror STATIC ${mirror})
-target_link_libraries(fastpath_mirror PUBLIC fastpath_aws)
+target_link_libraries(fastpath_mirror PUBLIC fastpath_aws fastpath_rollout)
 fastpath_above_model(fastpath_mirror)
 
 # Help for wrong command lines, in all three programs.
@@ -102,7 +107,7 @@ fastpath_hot_first(fastpath cli triggers mirror backup client aws formats model)
 find_package(spdlog REQUIRED)
 fastpath_hybrid_library(fastpath_pair projector/*.cc verify/*.cc setup/*.cc write_behind/*.cc modes/*.cc daemon/*.cc
                         commands/*.cc)
-target_link_libraries(fastpath_pair PUBLIC fastpath_hybrid fastpath_monitoring CLI11::CLI11
+target_link_libraries(fastpath_pair PUBLIC fastpath_hybrid fastpath_monitoring fastpath_rollout CLI11::CLI11
                       PRIVATE fastpath_process fastpath_usage spdlog::spdlog)
 add_executable(fastpath-pair hybrid/commands/main.cc)
 target_link_libraries(fastpath-pair PRIVATE fastpath_pair fastpath_build_version)

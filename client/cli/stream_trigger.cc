@@ -70,6 +70,7 @@ struct TriggerArguments {
   double timeout_s = 3, window_s = 0, lease_s = 10, max_age_s = 0;
   bool reports_failures = false, bisect = false, from_newest = false, accept_gaps = false;
   bool use_filters = false;
+  uint32_t rollback_after_s = rollout::kRollbackAfterS;
 };
 
 Milliseconds FromSeconds(double seconds) {
@@ -232,7 +233,8 @@ triggers::WorkerSettings SettingsOfWorker(const TriggerArguments& given, const C
                                  given.region, " ", given.on_failure, " ",
                                  given.retries ? *given.retries + 1 : 0, " ", given.max_age_s, " ",
                                  given.reports_failures, given.bisect, given.accept_gaps),
-          .overrides = given.use_filters};
+          .overrides = given.use_filters,
+          .rollback_after_s = given.rollback_after_s};
 }
 
 // A worker that has left for its outdated filters joins again after a rollback.
@@ -337,6 +339,9 @@ void AddBatchingOptions(CLI::App& command, TriggerArguments& given) {
       ->option_text("JSON");
   command.add_flag("--use-filters", given.use_filters,
                    "Give the group this worker's filters, although it has newer ones");
+  command.add_option("--rollback-after", given.rollback_after_s, rollout::kRollbackAfterHelp)
+      ->check(CLI::Range(1U, rollout::kRollbackAfterLimitS))
+      ->option_text("SECONDS");
   command
       .add_option("--batch-size", given.batch_size,
                   "The most records of an event, before filters: up to 1000; default 100")

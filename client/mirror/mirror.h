@@ -17,6 +17,7 @@
 #include "client/mirror/dynamo.h"
 #include "client/mirror/report.h"
 #include "client/mirror/schema.h"
+#include "client/rollout/contender.h"
 
 namespace fastpath::client::mirror {
 
@@ -43,7 +44,9 @@ struct Setup {
 
 struct RunOptions {
   bool enable_stream = false;
-  bool once = false;  // It needs no stream: it copies, compares and finishes.
+  bool once = false;         // It needs no stream: it copies, compares and finishes.
+  bool use_options = false;  // Its settings count as the latest edit.
+  uint32_t rollback_after_s = rollout::kRollbackAfterS;
 };
 // Creates the mirror or resumes it, and succeeds when it is finished. While another process has
 // the lease, it stands by.

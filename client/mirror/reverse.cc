@@ -35,6 +35,8 @@ void TurnState(const std::string& unwatched, State& state) {
   state.settings_news.clear();
   state.place_settings.clear();
   state.place_numbers.clear();
+  state.new_places.clear();
+  state.replaced_settings.clear();
   if (state.checkpoint.stream.empty()) state.NoteGap("the copy was made without a stream");
 }
 

@@ -92,7 +92,8 @@ absl::Status CopyOnce(const Setup& setup, Session& session) {
 }
 
 // Returns nothing if the mirror should take the lease again.
-std::optional<absl::Status> HoldLease(const Setup& setup, const RunOptions& options, Lease& lease) {
+std::optional<absl::Status> HoldLease(const Setup& setup, const RunOptions& options, Lease& lease,
+                                      OwnSettings& own) {
   Session session(setup, lease, {options});
   absl::Status status = session.Start();
   const bool started = status.ok();
@@ -105,7 +106,11 @@ std::optional<absl::Status> HoldLease(const Setup& setup, const RunOptions& opti
   if (started && options.once) {
     return session.End(CopyOnce(setup, session), Checkpoint{.phase = Phase::kFinished});
   }
-  if (started) status = session.Await([&] { return !lease.state().wanted_by.empty(); });
+  const auto releases = [&] {
+    const State state = lease.state();
+    return !state.wanted_by.empty() || own.IsRollbackDue(state, setup.to->timing().now_ms());
+  };
+  if (started) status = session.Await(releases);
   status = session.End(status);
   // A release whose answer was lost also looks like a takeover.
   if (absl::IsAborted(status)) setup.note(std::string(status.message()));
@@ -130,32 +135,42 @@ absl::Status CheckNotFollowed(const Setup& setup, State state) {
 absl::Status TakeTurns(Setup setup, RunOptions options, const State& known) {
   Table home = FirstTarget(setup);
   home.patience.limit = kEndless;
+  const auto& now_ms = setup.to->timing().now_ms;
+  OwnSettings own(setup.place, SettingsOf(setup, options), options);
+  OwnSettings tried = own;
   const auto waiting = [&](const State& now) {
-    Report report = ReportOf(now, false, setup.to->timing().now_ms());
+    const auto show = [&](State& next) { return own.ShowLife(next, now_ms()), absl::OkStatus(); };
+    // The next read of the lease reports a lasting failure.
+    if (own.StandBy(now, now_ms())) StateItem(home).Change(show, now).IgnoreError();
+    Report report = ReportOf(now, false, now_ms());
     report.state = "waiting";
     report.trouble =
         now.holder.empty() ? "it waits for the lease" : "it waits for the lease of " + now.holder;
     setup.observe(report);
   };
-  const Settings settings = SettingsOf(setup, options);
-  uint64_t number = 0;
   absl::StatusOr<State> state = StateItem(home).Change([&](State& now) {
-    return number = AnnounceSettings(setup.place, settings, now), absl::OkStatus();
+    tried = own;
+    tried.Announce(now, now_ms());
+    return absl::OkStatus();
   });
   if (!state.ok()) return state.status();
+  own = tried;
   if (!state->holder.empty()) {
     for (const std::string& text : SettingsWarnings(*state)) setup.note(text);
   }
   while (true) {
-    Lease lease(home, setup.process,
-                [&](State& now) { ChooseSettings(setup.place, settings, number, now); });
+    Lease lease(home, setup.process, [&](State& now) {
+      tried = own;
+      tried.Choose(now);
+    });
     const absl::StatusOr<bool> acquired = lease.Acquire(known, false, waiting);
     if (!acquired.ok()) return acquired.status();
     if (!*acquired) return absl::OkStatus();
+    own = tried;
     const State taken = lease.state();
     if (!taken.settings_news.empty()) setup.note(taken.settings_news);
     ApplySettings(taken.settings, setup, options);
-    if (std::optional<absl::Status> ended = HoldLease(setup, options, lease)) return *ended;
+    if (std::optional<absl::Status> ended = HoldLease(setup, options, lease, own)) return *ended;
   }
 }
 

@@ -1,9 +1,8 @@
-// Keeps a takeover from changing a mirror's settings unnoticed. A forgotten standby and a rollback
-// have equal options, so only the order of edits tells them apart: a place draws a number whenever
-// it starts with other settings than before. A holder with an older number keeps the mirror's
-// settings. Every difference is told.
+// Keeps a takeover from changing a mirror's settings unnoticed. client/rollout/contender.h
+// decides, and the mirror's state stores its history. A holder whose settings may not apply keeps
+// the mirror's. Every difference is told.
 //
-// Pure. Threads: any.
+// Pure. Threads: one for each object.
 #pragma once
 
 #include <cstdint>
@@ -12,6 +11,7 @@
 
 #include "client/mirror/mirror.h"
 #include "client/mirror/state.h"
+#include "client/rollout/contender.h"
 
 namespace fastpath::client::mirror {
 
@@ -19,11 +19,33 @@ Settings SettingsOf(const Setup& setup, const RunOptions& options);
 void ApplySettings(const Settings& settings, Setup& setup, RunOptions& options);
 Millis SettleOf(const Settings& settings);
 
-// A process calls this at its start, and gets the number of its settings.
-uint64_t AnnounceSettings(const std::string& place, const Settings& settings, State& state);
-// It calls this when it has taken the lease. The state then has the settings to use.
-void ChooseSettings(const std::string& place, const Settings& settings, uint64_t number,
-                    State& state);
+// One process's settings. A write of the state may be tried several times, so each try calls
+// Announce or Choose on a new copy of this object.
+class OwnSettings {
+ public:
+  OwnSettings(const std::string& place, Settings settings, const RunOptions& options);
+
+  void Announce(State& state, int64_t now_ms);  // At the start.
+  // In the write that takes the lease. The state then has the settings to use.
+  void Choose(State& state);
+  // The holder calls this often. True: it should take the lease anew, to apply its own settings.
+  bool IsRollbackDue(const State& state, int64_t now_ms);
+  // A standby calls this often. True: it should call ShowLife in a write.
+  bool StandBy(const State& state, int64_t now_ms);
+  void ShowLife(State& state, int64_t now_ms) const;
+
+ private:
+  rollout::History Look(const State& state, bool stands_by);
+  void Store(const rollout::History& history, State& state) const;
+
+  std::string place_;
+  Settings settings_;
+  RunOptions options_;
+  rollout::Contender contender_;
+  int64_t now_ms_ = 0;  // It stands still while a holder takes the lease anew.
+  int64_t shown_ms_ = 0;
+  uint64_t objections_ = 0;  // As of the last look.
+};
 
 // The changes of the latest takeover, and those that the next one could make.
 std::vector<std::string> SettingsWarnings(const State& state);

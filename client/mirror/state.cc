@@ -77,6 +77,10 @@ void VisitFields(AnyState& state, Visit visit) {
   visit("place_settings", state.place_settings);
   visit("place_numbers", state.place_numbers);
   visit("settings_news", state.settings_news);
+  visit("replaced_settings", state.replaced_settings);
+  visit("new_places", state.new_places);
+  visit("object_every_ms", state.object_every_ms);
+  visit("objections", state.objections);
   visit("idle", state.idle);
   visit("holder", state.holder);
   visit("beat", state.beat);

@@ -121,12 +121,18 @@ struct State {
   std::string unwatched;  // Why that watch has missed some time since the latest verification.
   KeyCounts own_writes;   // The records that the last holder expected after that watch.
 
-  // Each change of a place's settings draws a higher number. settings.h has the rule.
+  // The history of the settings, which settings.h keeps.
   Settings settings;
   uint64_t settings_number = 0;
   std::map<std::string, Settings> place_settings;
   std::map<std::string, uint64_t> place_numbers;
   std::string settings_news;  // The changes that the latest takeover made or refused.
+  std::vector<std::string> replaced_settings;
+  // The places that still have their first settings, and when each was last heard.
+  std::map<std::string, int64_t> new_places;
+  // While the holder waits to roll back, standbys with newer settings count up so often. Else 0.
+  int64_t object_every_ms = 0;
+  uint64_t objections = 0;
 
   std::string holder;     // Empty: the lease is free.
   uint64_t beat = 0;      // It grows with each write of a holder.

@@ -1,20 +1,26 @@
 // Keeps a worker with outdated filters out of its group, since it would skip records for good and
-// unnoticed. A rollback and a forgotten file have equal contents, so only the order of edits tells
-// them apart: filters come into force when they start at a place that last had other ones, or none.
+// unnoticed. client/rollout/contender.h decides, and this class stores its history.
 //
 // The group has one item in kConsumerTable. Never-change; all strings are made of digests:
 //
 //   {"table": S, "entry": "GROUP/settings", "revision": N, "filters": S, "others": S,
-//    "places": "PLACE:FILTERS PLACE:FILTERS ..."}       the latest start is last
+//    "places": "PLACE:FILTERS PLACE:FILTERS ...",       the latest start is last
+//    "replaced": "FILTERS ...", "numbers": "FILTERS=N PLACE:FILTERS=N ..."}
 //
-// Threads: any, after Offer. The calls block. Ownership: the client and the monitor outlive it.
+// "numbers" has the filters in force, and the places that appeared later. Older workers change the
+// filters without it, which counts as the latest edit.
+//
+// Threads: one for Offer, any for InForce. The calls block. Ownership: the client and the monitor
+// outlive it.
 #pragma once
 
 #include <atomic>
+#include <cstdint>
 #include <string>
 #include <vector>
 
 #include "client/client.h"
+#include "client/rollout/contender.h"
 #include "client/triggers/monitor.h"
 
 namespace fastpath::client::triggers {
@@ -24,6 +30,7 @@ struct WorkerSettings {
   std::vector<std::string> filters;  // Valid JSON. Their order and spaces do not count.
   std::string others;                // A difference in these causes only a warning.
   bool overrides = false;            // Its filters come into force even if they are no edit.
+  uint32_t rollback_after_s = rollout::kRollbackAfterS;
 };
 
 class GroupSettings {
@@ -31,21 +38,25 @@ class GroupSettings {
   GroupSettings(Client& client, std::string table, std::string group, const WorkerSettings& own,
                 Monitor& monitor);
 
-  // Records the worker's start. Repeat it until it succeeds; later calls do nothing.
-  Result<Nothing> Offer();
-  // Whether the worker's filters are the group's now. It tells the monitor too.
+  // Records the worker's start, and puts its filters into force if it may. Returns whether they
+  // are the group's, and tells the monitor. Call it every second while the worker is outside.
+  Result<bool> Offer();
+  // Whether the worker's filters are still the group's.
   Result<bool> InForce();
 
  private:
-  Result<Nothing> Replace(const Item& stored);
+  Result<Item> Read();
+  Result<bool> SuccessorLives(const rollout::History& history);
+  Result<Nothing> Save(const rollout::History& history);
   void CompareOthers(const Item& stored);
 
   Client& client_;
   Monitor& monitor_;
   const std::string table_, group_;
-  const std::string place_, filters_, others_;  // Digests.
+  const std::string filters_, others_;  // Digests.
   const bool overrides_;
-  bool offered_ = false;
+  rollout::Contender contender_;
+  uint64_t seen_counter_ = 0;
   std::atomic<bool> others_differ_ = false;
 };
 

@@ -36,12 +36,16 @@ void Monitor::LogReadiness(std::unique_lock<std::mutex> lock) {
           : "warning: the records wait, since " + TroubleOfTargets(0));
 }
 
-void Monitor::SetOutdated(bool outdated) {
+void Monitor::SetStanding(rollout::Standing standing, bool successor_lives) {
   std::unique_lock lock(mutex_);
-  if (std::exchange(state_.outdated, outdated) || !outdated) return;
+  state_.successor_lives = successor_lives;
+  if (std::exchange(state_.standing, standing) == standing || rollout::MayRun(standing)) return;
   lock.unlock();
-  Log("warning: the group has a newer --filter, so this worker takes no records. Correct its "
-      "filters, or start it once with --use-filters");
+  Log(absl::StrCat("warning: the group has a newer --filter, so this worker takes no records",
+                   standing == rollout::Standing::kWaiting
+                       ? " until the newer workers have been gone for the time of --rollback-after"
+                       : "",
+                   ". Correct its filters, or start it once with --use-filters"));
 }
 
 void Monitor::ClusterFailed(const std::string& why) {
@@ -140,10 +144,14 @@ std::string Monitor::TroubleOfTargets(size_t ready) const {
 }
 
 std::string Monitor::TroubleOf(const State& state) const {
-  if (state.outdated) return "the group has a newer --filter, so this worker takes no records";
-  if (!state.running) return "the worker is starting or stopping";
+  const bool waits = state.standing == rollout::Standing::kWaiting;
+  if (waits && !state.successor_lives)
+    return "the group has a newer --filter, and this worker waits for its workers to return";
+  if (state.standing == rollout::Standing::kOutdated)
+    return "the group has a newer --filter, so this worker takes no records";
+  if (!waits && !state.running) return "the worker is starting or stopping";
   if (options_.now() < state.cluster_fails_until) return "a call failed: " + state.cluster_failure;
-  if (state.ready_targets.size() < options_.targets)
+  if (!waits && state.ready_targets.size() < options_.targets)
     return TroubleOfTargets(state.ready_targets.size());
   if (!state.failing_shards.empty()) {
     return absl::StrCat("the delivery of shard ", *state.failing_shards.begin(), " fails");
@@ -172,6 +180,9 @@ std::string Monitor::Metrics() const {
   };
   families.Begin("healthy", Families::Type::Gauge, "1 if /healthz finds no trouble.");
   add(TroubleOf(state).empty());
+  families.Begin("outdated", Families::Type::Gauge,
+                 "1 while the group has other filters, so that this worker takes no records.");
+  add(!rollout::MayRun(state.standing));
   families.Begin("failing_shards", Families::Type::Gauge, "Shards whose last delivery failed.");
   add(state.failing_shards.size());
   families.Begin("skipping", Families::Type::Gauge,

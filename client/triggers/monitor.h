@@ -17,6 +17,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "client/rollout/contender.h"
 #include "client/triggers/delivery.h"
 
 namespace fastpath::client::triggers {
@@ -50,7 +51,7 @@ class Monitor {
   void Log(const std::string& line) const { options_.log(line); }
   void SetRunning(bool running);  // Whether the worker is in its group.
   void TargetsEnded();
-  void SetOutdated(bool outdated);  // See group_settings.h.
+  void SetStanding(rollout::Standing standing, bool successor_lives);  // Of its filters.
   void ClusterFailed(const std::string& why);
   void Measured(absl::StatusOr<Backlog> backlog);
   void Prepared(size_t target, const absl::Status& status);
@@ -72,7 +73,8 @@ class Monitor {
   struct State {
     bool running = false;
     bool delivering = false;  // As the log last said.
-    bool outdated = false;
+    rollout::Standing standing = rollout::Standing::kCurrent;
+    bool successor_lives = false;
     std::set<size_t> ready_targets;
     std::set<uint32_t> failing_shards;
     std::string cluster_failure;

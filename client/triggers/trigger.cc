@@ -172,9 +172,8 @@ void Trigger::WarnOfMissingImages(const api::Stream& stream) {
 Result<Nothing> RunTrigger(Client& client, TriggerParts parts, GroupSettings& settings,
                            Monitor& monitor, const std::function<bool()>& stopped) {
   while (!stopped()) {
-    const Result<Nothing> offered = settings.Offer();
-    if (offered.code() == api::CONDITION_FAILED) continue;  // Another worker has just started.
-    const Result<bool> in_force = offered.ok() ? settings.InForce() : offered.failure();
+    const Result<bool> in_force = settings.Offer();
+    if (in_force.code() == api::CONDITION_FAILED) continue;  // Another worker has just started.
     if (IsLasting(in_force.code())) return in_force.failure();
     if (!in_force.ok()) {
       monitor.ClusterFailed(in_force.message());

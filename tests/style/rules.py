@@ -48,7 +48,7 @@ LIBRARIES = {
     "instructions": ("nmmintrin.h", "immintrin.h"),
 }
 
-_BELOW_HYBRID = ("client/hybrid/workers", "client", "client/primitives", "client/streams", "client/monitoring", "pure")
+_BELOW_HYBRID = ("client/hybrid/workers", "client", "client/primitives", "client/streams", "client/monitoring", "client/rollout", "pure")
 
 # A room is a folder; a file belongs to the room with the longest path that fits. Each room may include
 # itself, the standard library, and these rooms and libraries.
@@ -79,16 +79,17 @@ ROOMS = {
     "client/example": dict(rooms=(), libraries=("fastpath",)),
     "client/formats": dict(rooms=("pure",), libraries=("absl", "protobuf", "simdjson", "zlib", "posix")),
     "client/aws": dict(rooms=("client/formats", "pure"), libraries=("absl", "curl", "expat", "posix")),
-    "client/mirror": dict(rooms=("client/aws", "client/formats", "pure"), libraries=("absl", "posix")),
+    "client/rollout": dict(rooms=(), libraries=()),
+    "client/mirror": dict(rooms=("client/aws", "client/formats", "client/rollout", "pure"), libraries=("absl", "posix")),
     "client/monitoring": dict(rooms=("pure",), libraries=("absl", "asio", "beast", "prometheus")),
     "client/backup": dict(rooms=("client", "client/aws", "client/internal", "client/formats", "pure"),
                           libraries=("absl", "protobuf", "openssl", "zlib", "posix")),
     "client/cli": dict(rooms=("client", "client/primitives", "client/streams", "client/backup", "client/formats",
                               "client/aws", "client/mirror", "client/monitoring", "client/triggers", "client/usage", "pure",
-                              "client/process"),
+                              "client/process", "client/rollout"),
                        libraries=("absl", "protobuf", "cli11", "posix")),
     "client/triggers": dict(rooms=("client", "client/primitives", "client/streams", "client/backup", "client/formats",
-                                   "client/aws", "client/monitoring", "pure"),
+                                   "client/aws", "client/monitoring", "client/rollout", "pure"),
                             libraries=("absl", "protobuf", "simdjson", "beast", "posix")),
     "client/process": dict(rooms=(), libraries=("absl", "posix")),
     "client/usage": dict(rooms=("pure",), libraries=("absl", "cli11")),
@@ -177,7 +178,7 @@ GENERATED = {"partition/command.pb.h": ("partition/api.pb.h",),
              "single_table_example.h": ("fastpath/client.h",)}
 
 # (reason, pattern in code without comments and strings, rooms where it is banned)
-_LOGIC = ("raft", "pure", "partition", "node", "node/gateway", "client/internal")
+_LOGIC = ("raft", "pure", "partition", "node", "node/gateway", "client/internal", "client/rollout")
 BANNED = [
     ("a clock: time is an argument or the Clock port",
      re.compile(r"\b(system_clock|steady_clock|high_resolution_clock|clock_gettime|gettimeofday)\b"

@@ -341,6 +341,11 @@ void AddMirrorCommands(CLI::App& app, Context& context, Exit& exit) {
                 "Use no stream: copy a quiet table, compare, and finish")
       ->excludes(run->add_flag("--enable-stream", arguments->run.enable_stream,
                                "Open a stream of keys on the source, if it has none"));
+  run->add_flag("--use-options", arguments->run.use_options,
+                "Apply these options at the takeover, although the mirror has newer ones");
+  run->add_option("--rollback-after", arguments->run.rollback_after_s, rollout::kRollbackAfterHelp)
+      ->check(CLI::Range(1U, rollout::kRollbackAfterLimitS))
+      ->option_text("SECONDS");
   run->add_option("--metrics", arguments->metrics, monitoring::kMetricsOptionHelp);
   AddMirrorLimits(*run, *arguments, true);
 

@@ -22,6 +22,7 @@ struct RunOptions {
   std::string log_level = "info";
   uint64_t rows_per_second = 0;
   size_t parallel_copies = DaemonOptions().parallel_copies;
+  uint32_t rollback_after_s = rollout::kRollbackAfterS;
 };
 
 // Ends with kOk if the program has to end, or Fastpath is another cluster now.
@@ -42,9 +43,10 @@ Exit RunDaemon(const RunOptions& options) {
     return kUsage;
   }
   const ClusterWatch watch(*config, stop);
-  Daemon daemon({*std::move(config), options.config, std::move(text), options.parallel_copies,
-                 options.rows_per_second, [&watch] { return watch.Vouches(); }},
-                *std::move(client), watch.end());
+  Daemon daemon(
+      {*std::move(config), options.config, std::move(text), options.parallel_copies,
+       options.rows_per_second, [&watch] { return watch.Vouches(); }, options.rollback_after_s},
+      *std::move(client), watch.end());
   const absl::Status status = daemon.Run();
   if (status.ok()) return kOk;
   PrintError(std::string(status.message()));
@@ -70,6 +72,9 @@ void AddRun(CLI::App& app, Exit& exit) {
                    "Tables that are copied at the same time; one more while all take long")
       ->check(CLI::Range(1, 32))
       ->capture_default_str();
+  command->add_option("--rollback-after", options->rollback_after_s, rollout::kRollbackAfterHelp)
+      ->check(CLI::Range(1U, rollout::kRollbackAfterLimitS))
+      ->option_text("SECONDS");
   command->callback([options, &exit] {
     process::BeginService();
     StopOnSignals();

@@ -79,7 +79,7 @@ Daemon::Daemon(DaemonOptions options, client::Client client, const std::stop_tok
       projector_(*client_, records_, rereader_, counters_, &seeder_),
       rounds_(postgres_, options_.config.postgres.slot, *client_, waiting_, asked_, projector_,
               counters_),
-      admission_(records_, options_.config, options_.file, stop),
+      admission_(records_, options_.config, options_.file, stop, options_.rollback_after_s),
       file_(options_.file, options_.text, options_.config, counters_.notices) {}
 
 // The client's thread calls the projector, so the client has to end before the projector.
@@ -180,7 +180,7 @@ absl::Status Daemon::OnBroken(const absl::Status& status) {
 absl::Status Daemon::Obey(const absl::StatusOr<Admission::Verdict>& verdict) {
   if (!verdict.ok()) return verdict.status();
   holder_->Seek(verdict->admitted);
-  counters_.outdated = !verdict->admitted;
+  counters_.outdated = !verdict->admitted && !verdict->stands_by;
   counters_.notices.Warn(
       "definition", verdict->warning.empty() ? Names() : Names{"this daemon " + verdict->warning});
   return absl::OkStatus();

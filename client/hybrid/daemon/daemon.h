@@ -41,6 +41,7 @@ struct DaemonOptions {
   size_t parallel_copies = 4;
   uint64_t backfill_rows_per_second = 0;  // 0: no limit.
   std::function<bool()> history_holds;    // See WaitRoom.
+  uint32_t rollback_after_s = rollout::kRollbackAfterS;
 };
 
 class Daemon {

@@ -27,20 +27,17 @@ std::string FileOfPlace(const std::string& file) {
   return AsUtf8(path.substr(path.size() - std::min(path.size(), kPlaceFileBytes)));
 }
 
-bool IsOlderEdit(const PairDefinition::Numbered& own, const PairDefinition::Numbered& pair) {
-  return own.text != pair.text && own.number <= pair.number;
-}
-
 }  // namespace
 
 Admission::Admission(Records& records, const PairConfig& config, const std::string& file,
-                     const std::stop_token& stop)
+                     const std::stop_token& stop, uint32_t rollback_after_s)
     : records_(records),
       config_(config),
       postgres_{.url = config.postgres.url,
                 .password_file = config.postgres.password_file,
                 .stop_token = stop},
-      file_(FileOfPlace(file)) {}
+      file_(FileOfPlace(file)),
+      contender_(Place{host_, file_}.Name(), rollback_after_s) {}
 
 absl::Status Admission::Read() {
   absl::StatusOr<PairDefinition> pair = ReadDefinition(records_);
@@ -103,8 +100,7 @@ absl::StatusOr<bool> Admission::MayBeForgotten(const Place& place) {
   const bool edited =
       !place.mappings.text.empty() && place.mappings.text != DigestOfMappings(config_);
   // An edit of a forgotten file need not add what the file has missed.
-  if (record_ && edited && !pair_.mappings.text.empty() &&
-      IsOlderEdit(place.mappings, pair_.mappings) &&
+  if (record_ && edited && !pair_.mappings.text.empty() && IsBehind(place) &&
       pair_.mappings.text != DigestOfMappings(config_))
     return SwitchesPromisesOff(records_, config_);
   if (!record_ || place.mappings.number != 0 || edited) return false;
@@ -139,19 +135,47 @@ bool Admission::HasLeft(const std::string& database) const {
   return record_ && std::ranges::count(pair_.left, database) > 0;
 }
 
-// A start at an earlier path is an edit too, if a deploy to another path of this host had replaced
-// it.
-void Admission::Note(Place& place, PairDefinition::Numbered Place::*which,
-                     const std::string& text) const {
-  const bool rolls_back = !own_ && std::ranges::any_of(pair_.places, [&](const Place& other) {
-    const PairDefinition::Numbered& theirs = other.*which;
-    return other.host == host_ && other.started > place.started && other.born > place.passed &&
-           theirs.number != 0 && theirs.first != text && theirs.text != text;
-  });
-  PairDefinition::Numbered& value = place.*which;
-  if (value.text != text || value.number == 0 || rolls_back) value.number = pair_.counter;
-  if (value.first.empty()) value.first = text;
-  value.text = text;
+bool Admission::IsBehind(const Place& place) const {
+  return !rollout::MayRun(pair_.MappingsHistory().Judge(place.mappings));
+}
+
+absl::Status Admission::NoteMappings(Place& place, bool claim) {
+  const absl::StatusOr<bool> forgotten = MayBeForgotten(place);
+  if (!forgotten.ok()) return forgotten.status();
+  rollout::Contender::Sight sight{
+      .text = DigestOfMappings(config_), .now_ms = NowUs() / 1000, .refused = *forgotten};
+  sight.insists = pair_.WasRedeployed(place, &Place::mappings, sight.text);
+  rollout::History history;
+  const auto look = [&] {
+    history = pair_.MappingsHistory();
+    tried_ = contender_;
+    return tried_.Look(history, sight);
+  };
+  // Only a rollback depends on these further reads.
+  const rollout::Standing standing = look();
+  if (standing == rollout::Standing::kWaiting || standing == rollout::Standing::kRollback) {
+    const absl::StatusOr<std::string> active = records_.ReadActive();
+    if (!active.ok()) return active.status();
+    const absl::StatusOr<bool> harms = SwitchesPromisesOff(records_, config_);
+    if (!harms.ok()) return harms.status();
+    sight.successor_lives = !claim && !active->empty();
+    sight.harmless = !record_ || !*harms;
+    look();
+    place.passed = pair_.counter;
+  }
+  successor_lives_ = sight.successor_lives;
+  place.mappings = tried_.edit();
+  pair_.TakeMappings(history);
+  return absl::OkStatus();
+}
+
+Admission::Verdict Admission::UnlessWaiting(Verdict verdict) const {
+  if (!verdict.admitted || tried_.standing() != rollout::Standing::kWaiting) return verdict;
+  return {false,
+          "has replaced mappings, which would switch off `fresh` or write-behind. It waits until "
+          "no daemon has been active for the time of --rollback-after. Give it the current file. "
+          "If its file is the right one, run `fastpath-pair use` with it",
+          successor_lives_};
 }
 
 Admission::Verdict Admission::Compare(const Place& place) const {
@@ -162,7 +186,7 @@ Admission::Verdict Admission::Compare(const Place& place) const {
   };
   if (!record_) return {true, ""};
   if (!clones_.doubt().empty()) return outdated(clones_.doubt().c_str());
-  if (IsOlderEdit(place.mappings, pair_.mappings)) {
+  if (tried_.standing() == rollout::Standing::kOutdated) {
     return outdated(place.mappings.number == 0
                         ? "its file would switch off `fresh`, write-behind or all mappings (a "
                           "second service needs another `slot`)"
@@ -173,7 +197,7 @@ Admission::Verdict Admission::Compare(const Place& place) const {
   if (place.database.text.empty()) {
     if (!same_mappings && pair_.address != DigestOfAddress(config_))
       return {false, "does not take over until its database has answered"};
-  } else if (IsOlderEdit(place.database, pair_.database) || HasLeft(place.database.text)) {
+  } else if (place.database.IsOlderThan(pair_.database) || HasLeft(place.database.text)) {
     return outdated(place.database.number == 0
                         ? "its server is another one than the pair follows"
                         : "the pair has left the server that it last reached");
@@ -190,7 +214,9 @@ bool Admission::Adopt(Place& place) {
   const bool same_database = pair_.database.text == place.database.text;
   if (!same_mappings) {
     pair_.inherited_s = record_ && pair_.mappings.text.empty() ? static_cast<uint64_t>(NowS()) : 0;
-    pair_.mappings = place.mappings;
+    rollout::History history = pair_.MappingsHistory();
+    tried_.Apply(history);
+    pair_.TakeMappings(history);
   }
   if (!same_database) pair_.MoveTo(place.database);
   if (!same_database && !record_) {  // Their first start was refused.
@@ -210,17 +236,17 @@ absl::Status Admission::Save(Place place) {
   return status;
 }
 
-absl::Status Admission::NoteValues(Place& place) {
+absl::Status Admission::NoteValues(Place& place, bool claim) {
   const absl::StatusOr<bool> foreign = IsForeign(place);
   if (!foreign.ok()) return foreign.status();
   if (*foreign) return absl::FailedPreconditionError(ForeignWords());
-  const absl::StatusOr<bool> forgotten = MayBeForgotten(place);
-  if (!forgotten.ok()) return forgotten.status();
-  Note(place, &Place::mappings, DigestOfMappings(config_));
-  if (*forgotten) place.mappings.number = 0;
+  if (absl::Status status = NoteMappings(place, claim); !status.ok()) return status;
   const absl::StatusOr<bool> clone = MayBeClone(place);
   if (!clone.ok()) return clone.status();
-  if (database_) Note(place, &Place::database, database_->text);
+  if (database_) {
+    const bool anew = !own_ && pair_.WasRedeployed(place, &Place::database, database_->text);
+    place.database.Note(database_->text, pair_.counter, anew);
+  }
   if (*clone || (database_ && !clones_.doubt().empty())) place.database.number = 0;
   if (!own_) place.started = pair_.counter;
   place.matched |= HasPairsDatabase();
@@ -232,10 +258,10 @@ absl::StatusOr<Admission::Verdict> Admission::DecideOnce(bool claim) {
   const auto asker = claim ? CloneGuard::Asker::kHolder : CloneGuard::Asker::kStandby;
   if (absl::Status status = clones_.Examine(pair_, database_, asker); !status.ok()) return status;
   Place place = KnownPlace();
-  if (absl::Status status = NoteValues(place); !status.ok()) return status;
-  const bool adopted = claim && Compare(place).admitted && Adopt(place);
+  if (absl::Status status = NoteValues(place, claim); !status.ok()) return status;
+  const bool adopted = claim && UnlessWaiting(Compare(place)).admitted && Adopt(place);
   had_pairs_database_ |= HasPairsDatabase();
-  Verdict verdict = Compare(place);
+  Verdict verdict = UnlessWaiting(Compare(place));
   place.warning = verdict.warning;
   if (!verdict.admitted) place.passed = pair_.counter;
   const bool due =
@@ -243,6 +269,7 @@ absl::StatusOr<Admission::Verdict> Admission::DecideOnce(bool claim) {
   if (adopted || due || own_ != place) {
     if (absl::Status status = Save(std::move(place)); !status.ok()) return status;
   }
+  contender_ = tried_;
   return verdict;
 }
 
@@ -325,9 +352,8 @@ absl::StatusOr<std::string> Admission::WhyOtherDatabase(bool may_be_next) {
   if (!foreign.ok()) return foreign.status();
   const bool former =
       database_ && (HasLeft(database_->text) || (place.database.text == database_->text &&
-                                                 IsOlderEdit(place.database, pair_.database)));
-  if (!may_be_next && place.mappings.text == DigestOfMappings(config_) &&
-      IsOlderEdit(place.mappings, pair_.mappings))
+                                                 place.database.IsOlderThan(pair_.database)));
+  if (!may_be_next && place.mappings.text == DigestOfMappings(config_) && IsBehind(place))
     return std::string("this file is outdated: use the one of the active daemon");
   return *foreign || former || (!may_be_next && !HasPairsDatabase()) ? ForeignWords() : "";
 }
@@ -348,7 +374,9 @@ absl::Status Admission::Impose() {
           absl::StrCat("a daemon with another file is active: end it first (", *active, ")"));
     }
     if (status = clones_.Overrule(pair_); !status.ok()) return status;
-    pair_.mappings = {digest, pair_.counter};
+    rollout::History history = pair_.MappingsHistory();
+    history.Replace({digest, pair_.counter});
+    pair_.TakeMappings(history);
     pair_.MoveTo({database_->text, pair_.counter});
     pair_.address = DigestOfAddress(config_);
     pair_.inherited_s = 0;

@@ -1,5 +1,6 @@
 // Decides whether the mapping file at one place may run the pair (client/hybrid/DESIGN.md "Outdated
 // daemons"). A takeover may apply a newer edit, but never an older one or another service's file.
+// client/rollout/contender.h orders the edits. This class adds what only a pair can know.
 //
 // Errors: FailedPrecondition if the database is foreign. Threads: one; calls block. Ownership: the
 // records and the configuration outlive it. The configuration's mappings may change between calls.
@@ -21,11 +22,12 @@ class Admission {
  public:
   struct Verdict {
     bool admitted = false;
-    std::string warning;  // Completes "the daemon ...". Empty: its values are the pair's.
+    std::string warning;     // Completes "the daemon ...". Empty: its values are the pair's.
+    bool stands_by = false;  // It is not admitted yet, and a daemon with newer mappings is active.
   };
 
   Admission(Records& records, const PairConfig& config, const std::string& file,
-            const std::stop_token& stop = {});
+            const std::stop_token& stop = {}, uint32_t rollback_after_s = rollout::kRollbackAfterS);
 
   // For a daemon without the lease: saves the place's values. Call it every few seconds.
   absl::StatusOr<Verdict> Look();
@@ -48,7 +50,8 @@ class Admission {
   absl::StatusOr<Verdict> Decide(bool claim);
   absl::StatusOr<Verdict> DecideOnce(bool claim);
   absl::StatusOr<bool> ReadIfKnown();  // False: there is no such pair.
-  absl::Status NoteValues(Place& place);
+  absl::Status NoteValues(Place& place, bool claim = false);
+  absl::Status NoteMappings(Place& place, bool claim);
   Place KnownPlace() const;
   bool HasPairsDatabase() const;
   absl::StatusOr<bool> IsForeign(const Place& place);
@@ -56,8 +59,9 @@ class Admission {
   absl::StatusOr<bool> MayBeForgotten(const Place& place);
   absl::StatusOr<bool> MayBeClone(const Place& place);
   bool HasLeft(const std::string& database) const;
-  void Note(Place& place, PairDefinition::Numbered Place::*which, const std::string& text) const;
+  bool IsBehind(const Place& place) const;  // Its saved mappings are outdated, or wait.
   Verdict Compare(const Place& place) const;
+  Verdict UnlessWaiting(Verdict verdict) const;
   bool Adopt(Place& place);
   absl::Status Save(Place place);
 
@@ -69,6 +73,10 @@ class Admission {
   const std::string file_;
   // As this process has last saved it. Two processes may share a place, and differ.
   std::optional<Place> own_;
+  rollout::Contender contender_;
+  // From the latest NoteMappings:
+  rollout::Contender tried_ = contender_;
+  bool successor_lives_ = false;
   std::optional<DatabaseIdentity> database_;  // Nothing: PostgreSQL has never answered.
   bool had_pairs_database_ = false;           // In this process.
   // From the latest Read:

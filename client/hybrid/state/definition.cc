@@ -44,10 +44,13 @@ client::Value PlaceValue(const PairDefinition::Place& place) {
 }
 
 PairDefinition::Place PlaceIn(const client::Item& map) {
-  return {TextAt(map, "host"),         TextAt(map, "file"),     NumberedAt(map, "mappings"),
-          NumberedAt(map, "database"), TruthAt(map, "matched"), NumberAt(map, "born"),
-          NumberAt(map, "started"),    NumberAt(map, "passed"), NumberAt(map, "seen"),
-          TextAt(map, "warning")};
+  PairDefinition::Place place{TextAt(map, "host"),         TextAt(map, "file"),
+                              NumberedAt(map, "mappings"), NumberedAt(map, "database"),
+                              TruthAt(map, "matched"),     NumberAt(map, "born"),
+                              NumberAt(map, "started"),    NumberAt(map, "passed"),
+                              NumberAt(map, "seen"),       TextAt(map, "warning")};
+  place.mappings.new_place = place.mappings.number == place.born;
+  return place;
 }
 
 }  // namespace
@@ -65,6 +68,27 @@ void PairDefinition::MoveTo(const Numbered& next) {
   std::erase(left, next.text);
   if (left.size() > kLeftDatabasesLimit) left.erase(left.begin());
   database = next;
+}
+
+rollout::History PairDefinition::MappingsHistory() const {
+  rollout::History history{counter, mappings, past, {}, kPlacesLimit};
+  for (const Place& place : places) history.places.push_back({place.Name(), place.mappings});
+  return history;
+}
+
+void PairDefinition::TakeMappings(const rollout::History& history) {
+  mappings = history.current;
+  past = history.past;
+}
+
+bool PairDefinition::WasRedeployed(const Place& place, Numbered Place::*which,
+                                   const std::string& text) const {
+  return std::ranges::any_of(places, [&](const Place& other) {
+    const Numbered& theirs = other.*which;
+    return place.started != 0 && other.host == place.host && other.started > place.started &&
+           other.born > place.passed && theirs.number != 0 && theirs.first != text &&
+           theirs.text != text;
+  });
 }
 
 std::vector<std::string> PairDefinition::Warnings() const {
@@ -90,6 +114,8 @@ absl::StatusOr<PairDefinition> ReadDefinition(Records& records) {
                       NumberedAt(item, "database"), TextAt(item, "address"),
                       NumberAt(item, "inherited"),  {},
                       TextsAt(item, "left")};
+  read.past = {TextsAt(item, "replaced"), TextAt(item, "displaced"),
+               static_cast<int64_t>(NumberAt(item, "displaced_until_ms"))};
   const client::Value* const places = item.Find("places");
   if (places == nullptr || !places->is(model::Type::kList)) return read;
   for (const client::Value& place : places->list()) {
@@ -101,6 +127,7 @@ absl::StatusOr<PairDefinition> ReadDefinition(Records& records) {
 absl::Status SaveDefinition(Records& records, const PairDefinition& definition) {
   std::vector<client::Value> places;
   for (const PairDefinition::Place& place : definition.places) places.push_back(PlaceValue(place));
+  const rollout::Past& past = definition.past;
   const client::Item item = client::MakeItem({{"key", DefinitionName(records)},
                                               {"counter", definition.counter},
                                               {"mappings", NumberedValue(definition.mappings)},
@@ -108,6 +135,9 @@ absl::Status SaveDefinition(Records& records, const PairDefinition& definition) 
                                               {"address", definition.address},
                                               {"inherited", definition.inherited_s},
                                               {"left", TextList(definition.left)},
+                                              {"replaced", TextList(past.replaced)},
+                                              {"displaced", past.displaced},
+                                              {"displaced_until_ms", past.displaced_until_ms},
                                               {"places", client::Value::List(std::move(places))}});
   const client::Condition unchanged = definition.counter == 1
                                           ? client::AttrNotExists("counter")

@@ -3,7 +3,8 @@
 // overwrite the pair's record. Never-change:
 //
 //   PAIR/definition  {counter: N, mappings: VALUE, database: VALUE, address: S, inherited: N,
-//                     places: L of PLACE, left: L of S}
+//                     places: L of PLACE, left: L of S, replaced: L of S, displaced: S,
+//                     displaced_until_ms: N}
 //   VALUE            {text: S, number: N, first: S}
 //   PLACE            {host: S, file: S, mappings: VALUE, database: VALUE, matched: BOOL, born: N,
 //                     started: N, passed: N, seen: N, warning: S}
@@ -17,16 +18,12 @@
 
 #include "absl/status/statusor.h"
 #include "client/hybrid/state/records.h"
+#include "client/rollout/contender.h"
 
 namespace fastpath::hybrid {
 
 struct PairDefinition {
-  struct Numbered {
-    std::string text;        // Empty: unknown.
-    uint64_t number = 0;     // From the counter. A later edit has a higher one.
-    std::string first = {};  // The text with which the place began.
-    bool operator==(const Numbered&) const = default;
-  };
+  using Numbered = rollout::Edit;
   struct Place {
     std::string host;
     std::string file;
@@ -40,6 +37,7 @@ struct PairDefinition {
     uint64_t seen_s = 0;
     std::string warning = {};  // How its running daemon differs from the pair. Empty: it does not.
     bool operator==(const Place&) const = default;
+    std::string Name() const { return host + " " + file; }
   };
 
   uint64_t counter = 0;      // Grows with each save.
@@ -49,11 +47,16 @@ struct PairDefinition {
   uint64_t inherited_s = 0;  // When it took over from an earlier release. 0: it has changed since.
   std::vector<Place> places;
   std::vector<std::string> left = {};  // The latest former values of `database`.
+  rollout::Past past = {};             // Of `mappings`. Older daemons drop it.
 
   // Adds or replaces the place. The one that was seen longest ago makes room.
   void Keep(const Place& place);
   void MoveTo(const Numbered& next);          // Replaces `database`.
   std::vector<std::string> Warnings() const;  // One for each running daemon that differs.
+  rollout::History MappingsHistory() const;
+  void TakeMappings(const rollout::History& history);  // Without its places.
+  // Whether a deploy to another path of the same host has replaced this value of the place.
+  bool WasRedeployed(const Place& place, Numbered Place::*which, const std::string& text) const;
 };
 
 // The result is empty if there is none.

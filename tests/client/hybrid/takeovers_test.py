@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import signal
 import subprocess
 
 import fresh_reads
@@ -200,6 +201,40 @@ class Files(Case):
         self.change(old, FRESH, PLAIN)
         self.serves(old)
         self.assertEqual(self.setting(), "")
+
+    def test_an_old_pod_does_not_undo_a_rollout(self) -> None:
+        self.goods()
+        self.lead(self.place("1", PLAIN)).end()
+        new, old = self.lead(self.place("2", FRESH)), self.place("3", PLAIN)
+        old.start("--rollback-after=3600")
+        pair.eventually("status warns", lambda: "has replaced mappings" in " ".join(self.status()["warnings"]))
+        self.await_health(old, 200, "stands by")
+        self.assertIn("this file is outdated", old.run("verify", "--repair").stderr)
+        new.kill()
+        self.await_health(old, 503, "is outdated")
+        self.assertEqual(self.setting(), self.name)
+        self.lead(new).end()
+        old.end()
+        old.start("--rollback-after=1")
+        self.serves(old)
+        self.assertEqual(self.setting(), "")
+
+    def test_a_harmless_rollback_does_not_wait_and_its_successor_may_return(self) -> None:
+        self.goods()
+        self.goods(table="$t_bills")
+        wider = FRESH + fresh_reads.mapping("$t_bills", more="")
+        self.lead(self.place("1", FRESH)).end()
+        new, old = self.lead(self.place("2", wider)), self.place("3", FRESH)
+        old.start("--rollback-after=3600")
+        pair.eventually("it stands by", lambda: old.said("stands_by"))
+        before = new.count("a takeover would apply them")
+        new.signal(signal.SIGSTOP)
+        self.serves(old)
+        self.assert_commit_is_read()
+        new.signal(signal.SIGCONT)
+        pair.eventually("it is not outdated", lambda: new.count("a takeover would apply them") > before)
+        old.end()
+        self.serves(new)
 
     def test_the_first_upgrade_and_use(self):
         self.goods()

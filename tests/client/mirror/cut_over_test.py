@@ -423,14 +423,14 @@ class LateWrites(Day):
 
 
 class Services(Day):
-    def start(self, place: str, options: str) -> subprocess.Popen[bytes]:
+    def start(self, place: str, options: str, table: str = "standby") -> subprocess.Popen[bytes]:
         """Runs the unit's command in a folder of its own."""
         folder = self.folder / place
         folder.mkdir(exist_ok=True)
         (folder / "key").write_bytes(self.new.key_file.read_bytes())
         unit = (node.ROOT / "cluster/package/fastpath-mirror@.service").read_text(encoding="utf-8")
         line = re.findall("^ExecStart=/usr/bin/(.*)", unit, re.M)[0]
-        program, *words = line.replace("$MIRROR", f"standby {options}").replace("${CREDENTIALS_DIRECTORY}", ".").split()
+        program, *words = line.replace("$MIRROR", f"{table} {options}").replace("${CREDENTIALS_DIRECTORY}", ".").split()
         process = self.own.enter_context(subprocess.Popen(["setpriv", "--pdeathsig=KILL", PROGRAMS / program, *words], cwd=folder,
                                                           env=self.mirror.variables, stderr=subprocess.PIPE))
         self.own.callback(process.kill)
@@ -457,6 +457,27 @@ class Services(Day):
         mirror.await_following()
         self.assertIn("outdated options, so it did not change --read-units from 70 to unset, --settle from 80 to 60", mirror.do("status"))
         self.assertIn("cannot stand by", mirror.do("run", "--once", code=1))
+
+    def test_an_old_pod_does_not_undo_a_rollout(self) -> None:
+        mirror = self.begin("pods")
+        self.aws.capacity = 50
+
+        def holds(place: str, options: str, *budgets: int) -> str:
+            process = self.start(place, options, "pods")
+            assert process.stderr
+            told = (int(found[1]) for line in process.stderr if (found := re.search(rb"the budget is (\d+)", line)))
+            self.assertEqual(tuple(next(told) for _ in budgets), budgets)
+            mirror.await_following()
+            status = mirror.do("status")
+            process.terminate()
+            process.wait()
+            return status
+
+        holds("pod1", "--read-units 60", 60)
+        holds("pod2", "--read-units 70", 70)
+        self.assertIn("pod3 has replaced options", holds("pod3", "--read-units 60 --rollback-after 3600", 70))
+        self.assertIn("pod3 has changed --read-units from 70 to 60", holds("pod3", "--read-units 60 --rollback-after 1", 70, 60))
+        holds("pod4", "--read-units 70 --use-options", 70)
 
 
 if __name__ == "__main__":

@@ -1006,7 +1006,9 @@ TEST(MirrorSettings, ARollbackAppliesButAForgottenPlaceDoesNot) {
   State state;
   const auto take_over = [&](const std::string& place, uint64_t units) {
     const Settings settings = {{"--read-units", units}};
-    ChooseSettings(place, settings, AnnounceSettings(place, settings, state), state);
+    OwnSettings own(place, settings, {});
+    own.Announce(state, 0);
+    own.Choose(state);
     return state.settings.at("--read-units");
   };
   EXPECT_EQ(take_over("a", 100), 100);
@@ -1016,6 +1018,36 @@ TEST(MirrorSettings, ARollbackAppliesButAForgottenPlaceDoesNot) {
   EXPECT_EQ(take_over("a", 100), 100);
   EXPECT_EQ(take_over("b", 100), 100);
   EXPECT_THAT(SettingsWarnings(state), ::testing::IsEmpty());
+}
+
+TEST(MirrorSettings, AStandbyWithNewerOptionsHoldsARollbackOff) {
+  State state;
+  int64_t now_ms = 0;
+  const auto start = [&](const std::string& place, uint64_t units, bool takes) {
+    OwnSettings own(place, {{"--read-units", units}}, {});
+    own.Announce(state, now_ms);
+    if (takes) own.Choose(state);
+    return own;
+  };
+  start("a", 100, true);
+  start("b", 50, true);
+  OwnSettings old = start("c", 100, true), newer = start("d", 50, false),
+              twin = start("e", 100, false);
+  const auto rolls_back_beside = [&](OwnSettings& standby) {
+    for (int second = 0; second < 200; ++second) {
+      state.pulse.written_ms = now_ms += 1000;
+      if (standby.StandBy(state, now_ms)) standby.ShowLife(state, now_ms);
+      if (old.IsRollbackDue(state, now_ms)) return true;
+    }
+    return false;
+  };
+  EXPECT_EQ(SettingsWarnings(state).size(), 2);
+  EXPECT_FALSE(rolls_back_beside(newer));
+  EXPECT_THAT(SettingsWarnings(state), ::testing::ElementsAre(HasSubstr("c has replaced options")));
+  EXPECT_TRUE(rolls_back_beside(twin));
+  old.StandBy(state, now_ms + 60'000);  // Its last writes settle.
+  old.Choose(state);
+  EXPECT_EQ(state.settings.at("--read-units"), 100);
 }
 
 TEST_F(Mirror, OnceNeedsNoStreamButAQuietTable) {

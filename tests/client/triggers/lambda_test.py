@@ -109,6 +109,38 @@ class Events(OneNode):
         self.node.fastpath("stream", "delete-group", self.table, "mail")
         self.assertNotIn(f'"{self.table}"', self.node.fastpath("item", "scan", "fastpath_streams"))
 
+    def test_an_old_pod_does_not_undo_a_rollout(self) -> None:
+        def launch(place: str, ids: str, rollback_after_s: int = 3600) -> Worker:
+            (self.here / place).mkdir(exist_ok=True)
+            pattern = json.dumps({"dynamodb": {"Keys": {"id": {"S": list(ids)}}}})
+            return self.launch("--concurrency=1", "--lease=3", "--timeout=5m", f"--rollback-after={rollback_after_s}", "--filter", pattern,
+                               *runtime(self.here), cwd=self.here / place)
+
+        first = launch("1", "a")
+        first.says("delivering")
+        wider = launch("2", "abcd")
+        wider.says("delivering")
+        self.assertEqual(first.end(), 0)
+        old = launch("3", "a")
+        old.says("until the newer workers have been gone")
+        old.shows("200 ok")  # A rolling rollback ends the newer pod only now.
+        self.assertEqual(old.metric("outdated"), 1)
+        self.put("b")
+        self.handles("b")
+
+        wider.end(signal.SIGKILL)
+        self.put("c")
+        old.shows("503 the group has a newer --filter, and this worker waits")
+        wider = launch("2", "abcd")
+        self.handles("b", "c")
+        self.assertEqual((old.end(), wider.end()), (0, 0))
+        self.assertNotIn("delivering", old.log())
+
+        self.put("d", "a")
+        launch("3", "a", rollback_after_s=1).says("changes the group's --filter")
+        self.handles("a", "b", "c")
+        launch("2", "abcd").shows("503 the group has a newer --filter, so")
+
     def test_the_handler_of_the_manual_runs_and_plain_answers_succeed(self) -> None:
         packages = pathlib.Path("handlers").resolve()
         client = runtime_client.install(packages)
