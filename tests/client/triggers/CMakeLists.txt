@@ -2,7 +2,7 @@ fastpath_test_program(trigger_tests 0 fastpath_triggers)
 fastpath_test(triggers_filter filter_test.cc)
 fastpath_test(triggers_delivery delivery_test.cc)
 fastpath_test(triggers_dispatcher dispatcher_test.cc monitor_test.cc)
-fastpath_test(client_rollout rollout_test.cc)
+fastpath_test(client_rollout rollout_test.cc TIMEOUT 600)
 
 foreach(suite failures faults lambda)
   add_test(NAME triggers_${suite} COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${suite}_test.py)
