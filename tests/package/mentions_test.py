@@ -129,7 +129,7 @@ def is_metric(name):
     known = words("node/", "client/", "partition/", "storage/", "raft/", "CMakeLists.txt", "tests/CMakeLists.txt")
     stems = (name, re.sub(r"_(bucket|sum|count)$", "", name))
     return any(stem.removeprefix(prefix) in known
-               for stem in stems for prefix in ("", "fastpath_", "fastpath_pair_", "fastpath_repository_"))
+               for stem in stems for prefix in ("", "fastpath_", "fastpath_pair_", "fastpath_trigger_", "fastpath_repository_"))
 
 
 def wrong_span(span):
