@@ -1,4 +1,4 @@
-# Runs one test command on Debian 12, whose formatter and linter are the binding ones.
+# Runs one test command, by default on Debian 12, whose formatter and linter are the binding ones.
 name: suites
 on:
   workflow_call:
@@ -6,6 +6,7 @@ on:
       name: {type: string, required: true, description: Names the job's cache and logs.}
       command: {type: string, required: true}
       runner: {type: string, required: true}
+      image: {type: string, default: "debian:12"}
       minutes: {type: number, required: true}
 permissions:
   contents: read
@@ -15,7 +16,7 @@ jobs:
     runs-on: ${{ inputs.runner }}
     timeout-minutes: ${{ inputs.minutes }}
     container:
-      image: debian:12
+      image: ${{ inputs.image }}
       options: --init --privileged --shm-size 1g  # Tests make namespaces and loop devices.
     env:
       CCACHE_MAXSIZE: 1G
@@ -42,10 +43,10 @@ jobs:
           path: |
             ~/.cache/ccache
             ~/.cache/fastpath/lint
-          key: ${{ runner.arch }}-${{ inputs.name }}-${{ github.run_id }}-${{ github.run_attempt }}
+          key: ${{ runner.arch }}-${{ inputs.image }}-${{ inputs.name }}-${{ github.run_id }}-${{ github.run_attempt }}
           restore-keys: |
-            ${{ runner.arch }}-${{ inputs.name }}-
-            ${{ runner.arch }}-
+            ${{ runner.arch }}-${{ inputs.image }}-${{ inputs.name }}-
+            ${{ runner.arch }}-${{ inputs.image }}-
       - run: ${{ inputs.command }}
       - if: ${{ !cancelled() && steps.cache.outcome == 'success' }}  # Also after a failed test.
         uses: actions/cache/save@v5

@@ -59,15 +59,19 @@ mutants() {
 # packages [PART]: a part that cannot run here does not keep the others from running.
 packages() {
   local code=0 out=$root/.build/packages
-  [[ $1 =~ ^(archive|image|compose|debs|)$ ]] || die "no part $1; there are: archive image compose debs"
+  [[ $1 =~ ^(archive|image|compose|debs|debian13|)$ ]] || die "no part $1; there are: archive image compose debs debian13"
   install_packages build chroot
-  if [[ $1 != debs ]]; then
+  if [[ $1 != deb* ]]; then
     install_from_conda_for linters
     "$root/cluster/package/make-archive"
     "$root/tests/package/containers_test.sh" "$root" "$out" "$1" || code=$?
     [[ -z $1 && ($code == 0 || $code == 77) ]] || return "$code"
   fi
-  "$root/cluster/package/make"
-  "$root/tests/package/deb_test.sh" "$root" "$out"
+  if [[ $1 != debian13 ]]; then
+    "$root/cluster/package/make"
+    "$root/tests/package/deb_test.sh" "$root" "$out" || code=$?
+    [[ -z $1 && ($code == 0 || $code == 77) ]] || return "$code"
+  fi
+  "$root/tests/package/debian13_test.sh" "$root"
   return "$code"
 }
