@@ -59,11 +59,19 @@ groups:
             fastpath-pair status names their files. Give them the current mapping file. If theirs is
             the right one, run fastpath-pair use with it.
 
-      # A repair often comes with a start, so the counter may never have been seen at 0.
+      # Daemons before 0.4 have only the counter. A repair often comes with a start, so that may never
+      # have been seen at 0.
       - alert: FastpathPairReplacedDrafts
         expr: >-
-          sum by (job) (increase(fastpath_pair_drafts_replaced_total[1h]) > 0
-          or (fastpath_pair_drafts_replaced_total > 0 unless fastpath_pair_drafts_replaced_total offset 1h))
+          count by (job) (
+            time() - (max_over_time(fastpath_pair_drafts_replaced_timestamp_seconds[1h]) > 0) < 3600
+            or increase(fastpath_pair_drafts_replaced_total[1h]) > 0
+            or (
+              fastpath_pair_drafts_replaced_total > 0
+              unless count_over_time(fastpath_pair_drafts_replaced_total[1d] offset 1h)
+              unless fastpath_pair_drafts_replaced_timestamp_seconds
+            )
+          )
         labels:
           severity: warning
         annotations:

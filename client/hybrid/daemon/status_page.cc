@@ -117,6 +117,8 @@ std::string MetricsText(const Counters& c, int64_t now_us) {
        c.repaired},
       {"drafts_replaced_total", Counter, "Items whose drafts a repair replaced by their columns",
        c.drafts_replaced},
+      {"drafts_replaced_timestamp_seconds", Gauge, "When this daemon last replaced some; 0: never",
+       c.drafts_replaced_s},
       {"compared_reads_total", Counter, "Reads that were compared in both stores",
        c.compared_reads},
       {"compared_mismatches_total", Counter, "Keys of compared reads that differed",

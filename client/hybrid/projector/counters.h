@@ -57,6 +57,7 @@ struct Counters {
   Count mappings_drifted{0};     // Some of these differences are of shape.
   Count repaired{0};             // Items that the verification in the background has repaired.
   Count drafts_replaced{0};      // Items whose drafts a blind repair has replaced.
+  Count drafts_replaced_s{0};    // When it last did so, since 1970. 0: never.
   Count rounds{0};               // Statements that read the position for fresh reads.
   Count flushes{0};              // Statements that make PostgreSQL flush its log.
   Count compared_reads{0};

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "client/hybrid/postgres/texts.h"
+#include "client/hybrid/postgres/times.h"
 #include "client/hybrid/write_behind/commit_rows.h"
 
 namespace fastpath::hybrid {
@@ -131,7 +132,9 @@ void Seeder::CountReplaced(const std::string& mapping, const std::vector<SeedOut
   });
   if (items == 0) return;
   spdlog::warn("drafts_replaced mapping={} items={}", mapping, items);
-  if (counters_ != nullptr) counters_->drafts_replaced += static_cast<uint64_t>(items);
+  if (counters_ == nullptr) return;
+  counters_->drafts_replaced_s = static_cast<uint64_t>(NowS());
+  counters_->drafts_replaced += static_cast<uint64_t>(items);
 }
 
 void Seeder::Fail(std::vector<Job>& jobs, const absl::Status& error) {

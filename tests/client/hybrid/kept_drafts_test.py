@@ -5,6 +5,7 @@ import json
 import os
 import random
 import signal
+import time
 import tomllib
 from collections.abc import Iterator
 
@@ -115,13 +116,17 @@ class Repairs(Case):
         self.daemon.end()
         self.assertIn("--slot-only", self.daemon.run("drop").stdout)
         self.save(1, "too late")
+        began = int(time.time())
         self.daemon.start()
         self.assertEqual(self.notes(), {1: "saved"})
         self.assertIn("owed --ended", self.warnings())
         self.assertIn("too late", self.daemon.run("owed", "--ended").stdout)
         self.assertTrue(self.daemon.said("drafts_replaced mapping=dropped items=1"))
         port = tomllib.loads(self.daemon.config.read_text(encoding="utf-8"))["http"]["listen"].split(":")[1]
-        self.assertIn("\nfastpath_pair_drafts_replaced_total 1\n", pair.support.ask(int(port), "/metrics")[1])
+        metrics = pair.support.ask(int(port), "/metrics")[1]
+        self.assertIn("\nfastpath_pair_drafts_replaced_total 1\n", metrics)
+        replaced_at = float(metrics.split("\nfastpath_pair_drafts_replaced_timestamp_seconds ")[1].split()[0])
+        self.assertTrue(began <= replaced_at <= time.time(), replaced_at)
 
     def test_a_harmless_repair_inherits_the_doubt_of_an_unfinished_one(self):
         self.begin("inherited", RULES, rows=1)
