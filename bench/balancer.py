@@ -37,7 +37,9 @@ def configuration(port: int, gateways: dict[str, list[int]], files: pathlib.Path
     text = re.sub(r"^  bind \S+", f"  bind 127.0.0.1:{port}", text, flags=re.MULTILINE)
     if set(re.findall(r"(\S*):\d+", text)) != {"127.0.0.1"}:
         raise ValueError(f"{MANUAL} has an address that was not replaced:\n{text}")
-    return text.replace("/etc/haproxy", str(files)) if files else re.sub(r" ssl (crt|ca-file) \S+", "", text)
+    if not files:
+        return re.sub(r" (ssl crt|ssl ca-file|sni|verifyhost) \S+", "", text)
+    return re.sub(r"\w+\.example\.com", "localhost", text).replace("/etc/haproxy", str(files))
 
 
 class Balancer:

@@ -46,7 +46,7 @@ start_balancer() {
   local folder=$data/$1/tls i edits=()
   free_port
   cat "$folder"/node1.{crt,key} >"$folder/dynamodb.pem"
-  for i in 1 2 3; do edits+=(-e "s/ db$i:7403 / 127.0.0.1:$(base_port=$fastpath_port gateway_port "$i") /"); done
+  for i in 1 2 3; do edits+=(-e "s/ db$i:7403 / 127.0.0.1:$(base_port=$fastpath_port gateway_port "$i") /" -e "s/\bdb$i\b/node$i/g"); done
   awk '/^```/ { inside = /haproxy/; next } inside && !/stats socket/' "$root/cluster/DEPLOYING.md" |
     sed "${edits[@]}" -e "s/bind :443 /bind 127.0.0.1:$port /" -e 's|/etc/haproxy/||' >"$folder/haproxy.cfg"
   ! grep -E '^ *(bind|server) ' "$folder/haproxy.cfg" | grep -vF ' 127.0.0.1:' >&2 || die 'cluster/DEPLOYING.md has an unknown address'

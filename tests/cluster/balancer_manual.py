@@ -26,7 +26,10 @@ class BalancerManual:
         self._follow("Remove a node from the balancer", "", NODE=node)
 
     def passes_checks(self, node: str) -> bool:
-        return any(line.startswith(f"dynamodb,{node},") and "L7OK," in line for line in self._ask(b"show stat\n").splitlines())
+        return self.last_check_is(node, "L7OK")
+
+    def last_check_is(self, node: str, result: str) -> bool:
+        return any(line.startswith(f"dynamodb,{node},") and f"{result}," in line for line in self._ask(b"show stat\n").splitlines())
 
     def _follow(self, heading: str, expected: str, **variables: str) -> None:
         (script,) = re.findall(rf"^### {heading}\n.*?^```sh\n(.*?)^```", MANUAL, re.M | re.S)
