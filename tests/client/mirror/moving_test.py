@@ -198,7 +198,7 @@ class Moving(MirrorTest):
         program = pathlib.Path(TOFU or "").absolute()
         plugins = pathlib.Path(os.environ.get("FASTPATH_TERRAFORM_PLUGINS") or program.parent.parent / "plugins")
         if not TOFU or not (installed := next(plugins.glob("*/hashicorp/aws"), None)):
-            self.skipTest("OpenTofu or AWS's provider is not installed: see tests/gateway/README.md")
+            self.skipTest(f"OpenTofu or AWS's provider is not installed on {os.uname().machine}: see tests/gateway/README.md")
         folder, source = self.here / "terraform", str(installed.relative_to(plugins))
         folder.mkdir()
         shutil.copy(pathlib.Path(__file__).with_name("orders.tf"), folder)

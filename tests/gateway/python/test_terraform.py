@@ -21,7 +21,7 @@ PROGRAM = os.environ.get("FASTPATH_TERRAFORM") or shutil.which("tofu") or shutil
 MIRROR = PROGRAM and pathlib.Path(os.environ.get("FASTPATH_TERRAFORM_PLUGINS") or pathlib.Path(PROGRAM).parent.parent / "plugins")
 PROVIDER = MIRROR and next(MIRROR.glob("*/hashicorp/aws"), None)
 HAPROXY = shutil.which("haproxy", path=os.environ["PATH"] + ":/usr/sbin")
-MISSING = "OpenTofu or AWS's provider is not installed: see tests/gateway/README.md"
+MISSING = f"OpenTofu or AWS's provider is not installed on {os.uname().machine}: see tests/gateway/README.md"
 FILES = ROOT / "tests/gateway/terraform"
 # Earlier versions of the manual had this block. With it the provider never asks for the account.
 OLD_BLOCK = """provider "aws" {
