@@ -436,6 +436,26 @@ class Services(Day):
         self.own.callback(process.kill)
         return process
 
+    def test_the_units_profile_asks_for_the_machines_role(self) -> None:
+        mirror = self.begin("role")
+        unit = (node.ROOT / "cluster/package/fastpath-mirror@.service").read_text(encoding="utf-8")
+        (self.folder / "aws.config").write_text("\n".join(re.findall(r"^#   (\[.*|\w+ = .*)", unit, re.M)), encoding="utf-8")
+        name, secret = self.old.key_file.read_text(encoding="utf-8").split()
+        # This stands in for AWS's CLI, which would call itself if it read the same profile.
+        (self.folder / "aws").write_text(f"""#!/bin/sh
+            [ "$*" = 'configure export-credentials' ] && ! grep -q credential_process "$AWS_CONFIG_FILE" &&
+            echo '{json.dumps(dict(Version=1, AccessKeyId=name, SecretAccessKey=secret))}'""", encoding="utf-8")
+        (self.folder / "aws").chmod(0o755)
+        mirror.variables = {name: value for name, value in mirror.variables.items() if not re.match("AWS_|.*FROM_KEY_FILE", name)}
+        mirror.variables |= dict(HOME=str(self.folder), PATH=f"{self.folder}:/usr/bin:/bin", AWS_EC2_METADATA_DISABLED="true")
+        self.assertIn("credential_process", mirror.do("run", code=2))
+        mirror.variables["AWS_CONFIG_FILE"] = str(self.folder / "aws.config")
+        with mirror.running():
+            mirror.await_following()
+        self.check_items(self.ledger, self.old, self.new)
+        (self.folder / "aws").write_text("#!/bin/sh\nexit 253", encoding="utf-8")
+        self.assertIn("exited with 253", mirror.do("run", code=1))  # After the code 2, systemd would not try again.
+
     def await_line(self, process: subprocess.Popen[bytes], text: str) -> None:
         assert process.stderr
         self.assertTrue(any(text.encode() in line for line in process.stderr), text)
