@@ -26,6 +26,8 @@ target_compile_definitions(package_tests PRIVATE
 add_test(NAME package_manuals COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/manuals_test.sh
          ${CMAKE_SOURCE_DIR} $<TARGET_FILE_DIR:fastpathd>)
 set_tests_properties(package_manuals PROPERTIES TIMEOUT 60)
+add_test(NAME package_hold COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/hold_test.sh ${CMAKE_SOURCE_DIR})
+set_tests_properties(package_hold PROPERTIES TIMEOUT 60)
 add_test(NAME package_mounts COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/mounts_test.sh ${CMAKE_SOURCE_DIR})
 set_tests_properties(package_mounts PROPERTIES TIMEOUT 60 SKIP_RETURN_CODE 77)
 add_test(NAME package_mentions COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/mentions_test.py
