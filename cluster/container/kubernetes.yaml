@@ -183,6 +183,7 @@ spec:
                     until id=`own_id` && [ -n "$id" ]; do sleep 1; done
                     exec fastpath --timeout 300 cluster drain "$id"
           # /readyz also fails without a majority. A restart would not help then.
+          # An image of 0.2 lacks that path, and needs /health.
           readinessProbe:
             httpGet: {path: /readyz, port: http, scheme: HTTPS}
             periodSeconds: 5

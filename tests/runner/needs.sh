@@ -79,7 +79,7 @@ offer_release() {
 }
 
 # build_released: builds the released programs that the chosen suites run. release_splits and
-# hybrid_migrations need the clients of the last release before splits. fault_held_version and hybrid_fills need
+# hybrid_migrations need the clients of the last release before splits. fault_held_version, hybrid_fills and cluster_pod_upgrade need
 # the one with command version 25. everything, bench_year and fault_operations need the last release, and the mixed
 # suites the one in their names.
 build_released() {
@@ -99,7 +99,7 @@ build_released() {
       root=$root/.build/released-$commit with_tests=OFF build release fastpathd
     fi
   done
-  [[ ! ${suites[*]} =~ fault_held_version|hybrid_fills ]] || offer_release FASTPATH_RELEASE_25 cda7e1d7
+  [[ ! ${suites[*]} =~ fault_held_version|hybrid_fills|cluster_pod_upgrade ]] || offer_release FASTPATH_RELEASE_25 cda7e1d7
   [[ ! ${suites[*]} =~ everything|fault_operations|bench_year ]] || offer_release FASTPATH_LAST_RELEASE b807633f
   [[ -z ${FASTPATH_RELEASED:-} ]] || export FASTPATH_OLD_BIN=${FASTPATH_OLD_BIN:-$FASTPATH_RELEASED}
   [[ -z ${FASTPATH_LAST_RELEASE:-} ]] ||
