@@ -21,7 +21,8 @@ install(TARGETS fastpath-pair RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPON
 install(FILES fastpathd.service fastpathd@.service DESTINATION lib/systemd/system COMPONENT server)
 install(PROGRAMS fastpathd-mounts DESTINATION lib/systemd/system-generators COMPONENT server)
 install(FILES fastpath-pair.service DESTINATION lib/systemd/system COMPONENT pair)
-install(FILES fastpath-trigger@.service fastpath-mirror@.service DESTINATION lib/systemd/system COMPONENT cli)
+install(FILES fastpath-trigger@.service fastpath-mirror@.service fastpath-clock.service DESTINATION lib/systemd/system COMPONENT cli)
+install(PROGRAMS fastpath-wait-for-clock DESTINATION lib/systemd COMPONENT cli)
 install(FILES fastpathd.toml DESTINATION ${CMAKE_INSTALL_SYSCONFDIR}/fastpath COMPONENT server)
 install(FILES pair.toml DESTINATION ${CMAKE_INSTALL_SYSCONFDIR}/fastpath COMPONENT pair)
 install(DIRECTORY ${CMAKE_SOURCE_DIR}/cluster/monitoring

@@ -17,6 +17,7 @@ source /etc/fastpath/client.env
 serving || fail 'it does not serve'
 ! env -u FASTPATH_TLS_CA fastpath --timeout 1 table list || fail 'it serves without TLS'
 ! env -u FASTPATH_KEY_FILE fastpath table list || fail 'it serves without a key'
+unit=fastpath-clock expect_said exited of SubState
 pid=$(of MainPID)
 expect_said fastpath stat -c %U "/proc/$pid"
 limit=$(awk '/^Max open files/ { print ($5 < 81920 ? $5 : 81920) }' /proc/1/limits) # This machine's own.
