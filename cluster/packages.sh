@@ -205,7 +205,7 @@ install_idle() {
       etcd-server) unit=etcd ;;
       redis-server) unit=redis-server ;;
       postgresql-*) unit=postgresql ;;
-      prometheus | haproxy) unit=$name ;;
+      prometheus | haproxy | patroni) unit=$name ;;
       *) continue ;;
     esac
     [[ -e /lib/systemd/system/$unit.service ]] || units+=("$unit") # An existing service stays as it is.

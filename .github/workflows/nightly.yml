@@ -25,12 +25,13 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - {name: debian-13, image: "debian:13"}
-          - {name: ubuntu-24.04, image: "ubuntu:24.04"}
+          # Only this system's Patroni and PostgreSQL can keep the pair's slot.
+          - {name: debian-13, image: "debian:13", command: tests/run && tests/run --long --strict hybrid_patroni}
+          - {name: ubuntu-24.04, image: "ubuntu:24.04", command: tests/run}
     uses: ./.github/workflows/suites.yml
     with:
       name: short-${{ matrix.name }}
-      command: tests/run
+      command: ${{ matrix.command }}
       image: ${{ matrix.image }}
       runner: ubuntu-24.04
       minutes: 60

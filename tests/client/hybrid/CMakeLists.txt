@@ -54,6 +54,9 @@ foreach(suite catalogue servers role_settings clones)
   pair_suite(hybrid_${suite}_pg18 ${here}/on_postgres_18 ${python} ${here}/${suite}_test.py --second-server)
 endforeach()
 
+pair_suite(hybrid_patroni ${python} ${here}/patroni_test.py)
+fastpath_needs(hybrid_patroni PACKAGES patroni yaml)
+
 add_executable(hybrid_report_runner report_runner.cc)
 target_link_libraries(hybrid_report_runner PRIVATE fastpath_repository)
 fastpath_test_level(hybrid_report_runner 0)
