@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/internal/core.h"
 #include "client/internal/op.h"
+#include "partition/requests/aside_hashes.h"
 #include "partition/requests/fresh.h"
 
 namespace fastpath::client::internal {
@@ -21,19 +22,35 @@ constexpr Micros kBarrierTimeout_us = requests::kFreshWait_us - 20'000;
 // After its wait for a barrier, a read has so long to learn whether its caller may know the reason.
 constexpr Micros kVetting_us = 40'000;
 
-bool MayReadAside(const api::Request& request, std::string_view table,
+// A table keeps its local indexes for life, so an old description of this space will do.
+bool IsLocalIndex(const api::Table* known, uint32_t space, const std::string& name) {
+  return known != nullptr && known->space() == space &&
+         std::any_of(
+             known->indexes().begin(), known->indexes().end(),
+             [&](const api::Index& index) { return index.local() && index.name() == name; });
+}
+
+bool MayReadAside(const api::Request& request, std::string_view table, const Routing& routing,
                   const api::BarrierResult& barrier) {
   if (barrier.aside().empty()) return false;
-  const auto aside = [&](const std::string& partition) {
+  const auto aside = [&](const std::string& partition, const std::string& sort) {
     const absl::StatusOr<uint64_t> hash = HashOfEncoded(partition);
-    return hash.ok() && std::count(barrier.aside().begin(), barrier.aside().end(), *hash) > 0;
+    if (!hash.ok() || !requests::NamesAside(barrier.aside(), *hash, std::nullopt)) return false;
+    if (sort.empty()) return true;
+    const absl::StatusOr<uint64_t> item = HashOfEncoded(sort);
+    return !item.ok() || requests::NamesAside(barrier.aside(), *hash, *item);
   };
-  if (request.has_get()) return aside(request.get().key().partition());
-  if (request.has_query()) return request.query().has_index() || aside(request.query().partition());
+  if (request.has_get()) return aside(request.get().key().partition(), request.get().key().sort());
+  if (request.has_query()) {
+    const auto& query = request.query();
+    if (!query.has_index()) return aside(query.partition(), query.sort().equal());
+    return !IsLocalIndex(routing.Table(table), barrier.space(), query.index().name()) ||
+           aside(query.partition(), "");
+  }
   if (!request.has_transact_get()) return true;
   const auto& items = request.transact_get().items();
   return std::any_of(items.begin(), items.end(), [&](const api::TransactGetItem& item) {
-    return item.table() == table && aside(item.key().partition());
+    return item.table() == table && aside(item.key().partition(), item.key().sort());
   });
 }
 
@@ -102,7 +119,7 @@ bool Core::PassBarriers(Op& op, Micros now) {
       const bool by_key = own != op.keyed.end() || InvitesKeys(barriers.failure);
       if (!by_key || !AwaitKeyedBarrier(op, table)) AwaitBarrier(op, barriers);
       waits = true;
-    } else if (MayReadAside(op.request, table, *pass)) {
+    } else if (MayReadAside(op.request, table, routing_, *pass)) {
       op.request.clear_passed();
       return Excuse(op, std::make_shared<api::Reply>(requests::NotFreshReply(
                             table, api::NotFresh::SET_ASIDE,

@@ -477,7 +477,7 @@ absl::Status Follower::SetAside(const BindingPtr& binding, const RowChange& chan
                                 const std::string& row, std::string reason) {
   if (absl::Status status = WaitForRoom(binding->name()); !status.ok()) return status;
   projector_.SetAside(
-      {binding->name(), row, position_, std::move(reason), PartitionOf(binding->mapping, change)},
+      {binding->name(), row, position_, std::move(reason), HashesOf(binding->mapping, change)},
       Sent(binding->name(), kChangeBytes));
   return absl::OkStatus();
 }

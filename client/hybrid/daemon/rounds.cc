@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/postgres/hidden_read_only.h"
 #include "client/hybrid/postgres/texts.h"
+#include "client/hybrid/projector/notes.h"
 #include "client/hybrid/workers/pace.h"
 #include "partition/requests/fresh.h"
 
@@ -150,6 +151,7 @@ void Rounds::OnPoll(const std::string& table, const client::Result<api::RelayRes
 
 void Rounds::Fill(const std::string& table, Ask ask, const api::RelayResult::Keyed& keyed) {
   ask.only = {keyed.number()};
+  ask.keys = {HashesOf(keyed.request())};
   keys_.Ask(table, keyed.request(),
             [this, table, ask](absl::StatusOr<std::vector<uint64_t>> filled) mutable {
               if (!filled.ok())
@@ -179,6 +181,7 @@ void Rounds::AddAskLocked(const std::string& table, const Ask& ask) {
     known.barrier.set_number(std::max(known.barrier.number(), ask.barrier.number()));
     known.came = std::min(known.came, ask.came);
     known.only.insert(known.only.end(), ask.only.begin(), ask.only.end());
+    known.keys.insert(known.keys.end(), ask.keys.begin(), ask.keys.end());
   }
   asked_.notify_one();
 }
@@ -305,23 +308,34 @@ void Rounds::OnVerdict(const std::string& table, const MappingNames& mappings, c
   if (verdict.kind == WaitRoom::Verdict::Kind::kFailed) {
     return Fail(table, ask, verdict.reason, verdict.why);
   }
-  const std::optional<std::vector<uint64_t>> aside = projector_.PartitionsSetAside(*mappings);
-  if (!aside) {
-    return Fail(table, ask, api::NotFresh::SET_ASIDE,
-                "many rows are set aside, or one without a known key. "
-                "`fastpath-pair set-aside` lists them");
-  }
   api::RelayRequest answer;
   answer.mutable_pass()->set_space(verdict.space);
+  const std::optional<std::vector<uint64_t>> aside = projector_.HashesSetAside(*mappings);
+  if (!aside) return AnswerByKeys(table, mappings, ask, std::move(answer));
   answer.mutable_pass()->mutable_aside()->Add(aside->begin(), aside->end());
   Answer(table, verdict.only_keys ? ask : Ask{ask.barrier, ask.came}, std::move(answer));
+}
+
+void Rounds::AnswerByKeys(const std::string& table, const MappingNames& mappings, const Ask& ask,
+                          api::RelayRequest pass) {
+  Ask passed{ask.barrier, ask.came};
+  Ask failed = passed;
+  const auto meets = [&](const KeyHashes& key) { return projector_.MeetsSetAside(*mappings, key); };
+  for (size_t i = 0; i < ask.only.size(); ++i)
+    (std::ranges::any_of(ask.keys[i], meets) ? failed : passed).only.push_back(ask.only[i]);
+  if (!passed.only.empty()) Answer(table, passed, std::move(pass));
+  if (!ask.only.empty() && failed.only.empty()) return;
+  Fail(table, failed, api::NotFresh::SET_ASIDE,
+       "the read might include one of many rows that are set aside, or one without a known key. "
+       "`fastpath-pair set-aside` lists them");
 }
 
 void Rounds::Fail(const std::string& table, const Ask& ask, api::NotFresh::Reason reason,
                   const std::string& why) {
   api::RelayRequest answer;
   answer.mutable_fail()->set_reason(reason);
-  answer.mutable_fail()->set_takes_keys(reason == api::NotFresh::COPY && ask.barrier.takes_keys());
+  const bool keys_help = reason == api::NotFresh::COPY || reason == api::NotFresh::SET_ASIDE;
+  answer.mutable_fail()->set_takes_keys(keys_help && ask.barrier.takes_keys());
   answer.mutable_fail()->set_message(AsUtf8(why.substr(0, kWordsLimitBytes)));
   Answer(table, ask, std::move(answer));
 }

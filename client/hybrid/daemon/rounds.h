@@ -51,6 +51,7 @@ class Rounds {
     Clock::time_point came;
     std::vector<uint64_t> only = {};    // Not empty: just these barriers, which have keys.
     std::vector<uint64_t> filled = {};  // As in WaitRoom::Barrier.
+    std::vector<std::vector<KeyHashes>> keys = {};  // For each of `only`.
   };
   // Asks can share an answer if they agree in the table, in having keys, and in `filled`.
   using Asks = std::map<std::tuple<std::string, bool, std::vector<uint64_t>>, Ask>;
@@ -84,6 +85,9 @@ class Rounds {
   void Postpone(const Asks& asks);
   void OnVerdict(const std::string& table, const MappingNames& mappings, const Ask& ask,
                  const WaitRoom::Verdict& verdict);
+  // For a table with more rows set aside than an answer can name.
+  void AnswerByKeys(const std::string& table, const MappingNames& mappings, const Ask& ask,
+                    api::RelayRequest pass);
   void Fail(const std::string& table, const Ask& ask, api::NotFresh::Reason reason,
             const std::string& why);
   void Answer(const std::string& table, const Ask& ask, api::RelayRequest answer);

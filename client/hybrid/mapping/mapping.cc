@@ -124,8 +124,7 @@ absl::StatusOr<Value> BoundMapping::KeyPart(size_t part, const RowView& row) con
                                   "could have its key"));
 }
 
-absl::StatusOr<client::Key> BoundMapping::KeyOf(const RowView& row) const {
-  std::vector<Value> parts;
+absl::Status BoundMapping::AddKeyParts(const RowView& row, std::vector<Value>& parts) const {
   for (size_t part = 0; part < key_.size(); ++part) {
     absl::StatusOr<Value> value = KeyPart(part, row);
     if (!value.ok()) return value.status();
@@ -138,6 +137,20 @@ absl::StatusOr<client::Key> BoundMapping::KeyOf(const RowView& row) const {
     }
     parts.push_back(*std::move(value));
   }
+  return absl::OkStatus();
+}
+
+std::vector<Value> BoundMapping::FittingKeyParts(const RowChange& change) const {
+  const Row* const old = change.old ? &*change.old : nullptr;
+  const bool gone = change.kind == RowChange::Kind::kDelete && old != nullptr;
+  std::vector<Value> parts;
+  AddKeyParts(gone ? RowView(*old) : RowView(change.now, old), parts).IgnoreError();
+  return parts;
+}
+
+absl::StatusOr<client::Key> BoundMapping::KeyOf(const RowView& row) const {
+  std::vector<Value> parts;
+  if (absl::Status bad = AddKeyParts(row, parts); !bad.ok()) return bad;
   if (parts.size() == 1) return client::Key(mapping_.into, std::move(parts[0]));
   return client::Key(mapping_.into, std::move(parts[0]), std::move(parts[1]));
 }

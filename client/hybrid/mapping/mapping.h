@@ -38,6 +38,8 @@ class BoundMapping {
 
   // The key of a row's item. Only the key's columns need values. InvalidArgument: it has none.
   absl::StatusOr<client::Key> KeyOf(const Row& row) const;
+  // The values of the changed row's key, up to the first that no item can have.
+  std::vector<model::Value> FittingKeyParts(const RowChange& change) const;
 
   // Names of the row for people, such as "id=7", each at most 300 bytes: the present one, and the
   // old one if the key changed. A row is set aside under such a name. Once Fastpath has a change,
@@ -79,6 +81,7 @@ class BoundMapping {
   absl::Status CheckShape(const RowChange& change) const;
   absl::StatusOr<client::Key> KeyOf(const RowView& row) const;
   absl::StatusOr<model::Value> KeyPart(size_t part, const RowView& row) const;
+  absl::Status AddKeyParts(const RowView& row, std::vector<model::Value>& parts) const;
   absl::Status SetValues(const RowView& row, client::Projection& projection) const;
   absl::Status Refuse(const RowView& row, const std::string& what) const;
   std::string NameOf(const RowView& row) const;

@@ -8,15 +8,13 @@
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/projector/notes.h"
-#include "partition/requests/fresh.h"
 
 namespace fastpath::hybrid {
 namespace {
 
 constexpr size_t kAsidesLimit = 100'000;
-constexpr size_t kAsidesOfEachMapping = 100;   // Even if other mappings have used up the limit.
-constexpr size_t kReasonLimitBytes = 2000;     // A reason may quote a value of any size.
-constexpr size_t kRowsOfAnAnswerLimit = 2000;  // Partitions looks at no more.
+constexpr size_t kAsidesOfEachMapping = 100;  // Even if other mappings have used up the limit.
+constexpr size_t kReasonLimitBytes = 2000;    // A reason may quote a value of any size.
 
 }  // namespace
 
@@ -27,13 +25,15 @@ absl::Status Asides::Open() {
   absl::flat_hash_map<Name, Aside> notes;
   const absl::Status status = ReadNotes(client_, records_.pair(), [&](Aside note) {
     notes.emplace(Name(std::move(note.mapping), std::move(note.row)),
-                  Aside{.position = note.position, .partition = note.partition});
+                  Aside{.position = note.position, .key = note.key});
   });
   if (!status.ok()) return status;
   lock.lock();
   std::erase_if(entries_, [&](const auto& each) {
     const auto& [name, entry] = each;
-    return entry.writing == 0 && entry.written <= begun && !notes.contains(name);
+    const bool gone = entry.writing == 0 && entry.written <= begun && !notes.contains(name);
+    if (gone) keys_.Remove(name.first, entry.key);
+    return gone;
   });
   for (const auto& [name, note] : notes) {
     Entry& entry = NoteLocked(name, note);
@@ -47,8 +47,11 @@ absl::Status Asides::Open() {
 }
 
 Asides::Entry& Asides::NoteLocked(const Name& name, const Aside& note) {
-  Entry& entry = entries_[name];
-  if (note.position >= entry.noted) entry.partition = note.partition;
+  const auto [place, added] = entries_.try_emplace(name);
+  Entry& entry = place->second;
+  if (!added) keys_.Remove(name.first, entry.key);
+  if (note.position >= entry.noted) entry.key = note.key;
+  keys_.Add(name.first, entry.key);
   entry.noted = std::max(entry.noted, note.position);
   return entry;
 }
@@ -70,21 +73,14 @@ std::vector<Aside> Asides::Before(const std::string& mapping, const Position& be
   return notes;
 }
 
-std::optional<std::vector<uint64_t>> Asides::Partitions(const std::vector<std::string>& mappings) {
-  std::vector<uint64_t> hashes;
-  std::unique_lock lock(mutex_);
-  for (size_t i = 0; i < mappings.size() && !entries_.empty(); ++i) {
-    for (auto each = entries_.lower_bound(Name(mappings[i], ""));
-         each != entries_.end() && each->first.first == mappings[i]; ++each) {
-      if (!each->second.partition || hashes.size() == kRowsOfAnAnswerLimit) return std::nullopt;
-      hashes.push_back(*each->second.partition);
-    }
-  }
-  lock.unlock();
-  std::sort(hashes.begin(), hashes.end());
-  hashes.erase(std::unique(hashes.begin(), hashes.end()), hashes.end());
-  if (hashes.size() > requests::kAsideHashesLimit) return std::nullopt;
-  return hashes;
+std::optional<std::vector<uint64_t>> Asides::Hashes(const std::vector<std::string>& mappings) {
+  std::lock_guard lock(mutex_);
+  return keys_.Hashes(mappings);
+}
+
+bool Asides::Meets(const std::vector<std::string>& mappings, const KeyHashes& read) {
+  std::lock_guard lock(mutex_);
+  return keys_.Meets(mappings, read);
 }
 
 // ------------------------------------------------------------------ writing notes
@@ -112,7 +108,10 @@ void Asides::Admit(const Name& name, Aside aside, const std::stop_token& drop, T
       ++own;
       counters_.held = ++admitted_;
     }
-    if (!room && dropped && --entry.writing == 0) entries_.erase(name);
+    if (!room && dropped && --entry.writing == 0) {
+      keys_.Remove(name.first, entry.key);
+      entries_.erase(name);
+    }
   }
   if (room) return Write(name, std::move(aside), std::move(then));
   if (dropped) return then();
@@ -204,6 +203,7 @@ void Asides::OnCleared(const Name& name, const Position& position) {
   if (place == entries_.end() || place->second.writing > 0 || place->second.noted >= position)
     return;
   --admitted_by_mapping_[name.first];
+  keys_.Remove(name.first, place->second.key);
   entries_.erase(place);
   counters_.held = --admitted_;
 }

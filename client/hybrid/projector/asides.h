@@ -20,6 +20,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/status/status.h"
+#include "client/hybrid/projector/aside_keys.h"
 #include "client/hybrid/projector/counters.h"
 #include "client/hybrid/projector/retries.h"
 #include "client/hybrid/state/records.h"
@@ -46,9 +47,9 @@ class Asides {
   bool Has(const std::string& mapping, const std::vector<std::string>& names);
   // The mapping's notes that are older than `before`, without reasons.
   std::vector<Aside> Before(const std::string& mapping, const Position& before);
-  // The partitions of these mappings' rows, each once. Nothing: one is unknown, or they are too
-  // many for a barrier's answer.
-  std::optional<std::vector<uint64_t>> Partitions(const std::vector<std::string>& mappings);
+  // As those of AsideKeys.
+  std::optional<std::vector<uint64_t>> Hashes(const std::vector<std::string>& mappings);
+  bool Meets(const std::vector<std::string>& mappings, const KeyHashes& read);
 
  private:
   using Name = std::pair<std::string, std::string>;  // The mapping, and NotedRow.
@@ -58,7 +59,7 @@ class Asides {
     size_t writing = 0;     // Calls of Put that have not ended.
     bool admitted = false;  // It counts against the limit, and its note may be written.
     uint64_t written = 0;   // `writes_` when the last Put ended.
-    std::optional<uint64_t> partition;
+    KeyHashes key;
   };
 
   Entry& NoteLocked(const Name& name, const Aside& note);
@@ -74,6 +75,7 @@ class Asides {
   Counters& counters_;
   std::mutex mutex_;
   std::map<Name, Entry> entries_;
+  AsideKeys keys_;       // Those of `entries_`.
   size_t admitted_ = 0;  // The other entries wait for room; the projector limits their number.
   absl::flat_hash_map<std::string, size_t> admitted_by_mapping_;
   uint64_t writes_ = 0;

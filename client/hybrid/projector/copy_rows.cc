@@ -60,7 +60,7 @@ absl::Status CopyRows::SubmitNow(Row row) const {
       binding->mapping.Projections(change, position);
   if (absl::IsInvalidArgument(rows.status())) {
     projector.SetCopiedAside({binding->name(), names.front(), position, Words(rows.status()),
-                              PartitionOf(binding->mapping, change)},
+                              HashesOf(binding->mapping, change)},
                              KeyOfRow(binding, change.now), done);
     return absl::OkStatus();
   }
@@ -90,7 +90,7 @@ absl::StatusOr<CopyRows::Page> CopyRows::PastFailures(Postgres& postgres, const 
       return status;
     const RowChange row = DeletionOf(plan, key);
     projector.SetCopiedAside({binding->name(), binding->mapping.RowNames(row).front(), position,
-                              Words(why), PartitionOf(binding->mapping, row)},
+                              Words(why), HashesOf(binding->mapping, row)},
                              KeyOfRow(binding, *row.old), done);
     ++page.rows;
     return absl::OkStatus();

@@ -384,7 +384,7 @@ absl::Status JoinReader::SetAside(const Batch& batch, const RowChange& row,
                                   const std::string& reason) {
   if (absl::Status status = WaitForProjector(batch); !status.ok()) return status;
   projector_.SetAside({batch.binding->name(), batch.binding->mapping.RowNames(row).front(),
-                       batch.position, reason, PartitionOf(batch.binding->mapping, row)},
+                       batch.position, reason, HashesOf(batch.binding->mapping, row)},
                       batch.ending->Sent());
   return absl::OkStatus();
 }

@@ -8,6 +8,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
@@ -21,9 +22,9 @@ namespace fastpath::hybrid {
 // and a hash, so that it stays different from all others. All other names of rows stay as they are.
 std::string NotedRow(const std::string& row);
 
-// These give Aside::partition.
-uint64_t PartitionOf(const client::Key& key);
-std::optional<uint64_t> PartitionOf(const BoundMapping& mapping, const RowChange& row);
+KeyHashes HashesOf(const client::Key& key);
+KeyHashes HashesOf(const BoundMapping& mapping, const RowChange& row);
+std::vector<KeyHashes> HashesOf(const api::BarrierRequest& request);
 
 // Calls `take` for each note of the pair, in no order. A pair that never ran has none.
 absl::Status ReadNotes(client::Client& client, const std::string& pair,

@@ -253,7 +253,7 @@ void Projector::Forget(const std::string& mapping, const std::vector<std::string
 void Projector::Refuse(const WorkPtr& work, size_t index, const std::string& reason) {
   const Change& change = work->changes[index];
   const std::string row = change.names.empty() ? LaneOf(change.row) : change.names.front();
-  asides_.Put({change.row.source, row, PositionOf(change.row), reason, PartitionOf(change.row.key)},
+  asides_.Put({change.row.source, row, PositionOf(change.row), reason, HashesOf(change.row.key)},
               work->drop(index), [this, work, index] { Settle(work, index, /*whole=*/false); });
 }
 

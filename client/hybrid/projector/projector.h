@@ -94,9 +94,11 @@ class Projector {
     return asides_.Before(mapping, before);
   }
 
-  std::optional<std::vector<uint64_t>> PartitionsSetAside(
-      const std::vector<std::string>& mappings) {
-    return asides_.Partitions(mappings);
+  std::optional<std::vector<uint64_t>> HashesSetAside(const std::vector<std::string>& mappings) {
+    return asides_.Hashes(mappings);
+  }
+  bool MeetsSetAside(const std::vector<std::string>& mappings, const KeyHashes& read) {
+    return asides_.Meets(mappings, read);
   }
 
   // The mapping's open changes end soon, whether they are written or not. A copy or another stream

@@ -8,6 +8,7 @@
 #include "client/hybrid/mapping/pair_config.h"
 #include "client/hybrid/mapping/secrets.h"
 #include "client/hybrid/postgres/values.h"
+#include "partition/model/codec.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -40,6 +41,7 @@ class Writer {
     absl::StrAppend(&text_, "\n[[mapping]]\nname = ", TomlText(name),
                     "\nfrom = ", TomlText(SourceText(table)), "\n");
     AddKey(table);
+    Warn(table, "No key fits a row, which is then set aside, if: ", UnfitKeys(table));
     text_ += "seed_drafts = true\ndelete_ends_drafts = true\nleave_secrets = true\n";
     if (fresh_) text_ += "protect = true\nfresh = true\n";
     const TableInfo rest = LeaveSecrets(table);
@@ -122,6 +124,33 @@ class Writer {
                       TomlText(absl::StrJoin(braced, "#")));
     }
     absl::StrAppend(&text_, " }\n");
+  }
+
+  // The values of the primary key that AddKey's templates cannot take.
+  std::vector<std::string> UnfitKeys(const TableInfo& table) const {
+    const std::vector<std::string>& key = table.primary_key;
+    std::vector<std::string> cases;
+    bool joins_texts = false;
+    for (size_t i = 0; i < key.size(); ++i) {
+      const auto column = std::ranges::find(table.columns, key[i], &TableInfo::Column::name);
+      const TypeInfo* const base = types_.FindBase(column->type);
+      if (base == nullptr) continue;
+      const std::string name = TomlText(key[i]);
+      if (base->oid == oid::kNumeric)
+        cases.push_back(name + " is not finite or has over 38 digits");
+      if (base->category != 'S' && base->oid != oid::kBytea) continue;
+      if (i == 0 || key.size() == 2) {
+        cases.push_back(absl::StrCat(
+            name, " is empty or has over ",
+            i == 0 ? model::kPartitionKeyLimitBytes : model::kSortKeyLimitBytes, " bytes"));
+        continue;
+      }
+      joins_texts = true;
+      if (i + 1 < key.size()) cases.push_back(name + " contains #");
+    }
+    if (joins_texts)
+      cases.push_back(absl::StrCat("the sort key has over ", model::kSortKeyLimitBytes, " bytes"));
+    return cases;
   }
 
   static std::string Braced(const std::string& column) { return absl::StrCat("{", column, "}"); }

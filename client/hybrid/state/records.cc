@@ -455,7 +455,8 @@ client::Operation<client::WriteAnswer> Records::SetAside(const Aside& aside) {
                                 {"row", aside.row},
                                 {"position", position},
                                 {"reason", aside.reason}});
-  if (aside.partition) item.Set("partition", Literal(*aside.partition).value());
+  if (aside.key.partition) item.Set("partition", Literal(*aside.key.partition).value());
+  if (aside.key.sort) item.Set("sort", Literal(*aside.key.sort).value());
   return client_->Put(kPairTable, item, AttrNotExists(kKey) || Attr("position") <= position);
 }
 

@@ -12,7 +12,7 @@
 //                           tolerated: L of S, cause: S, repair: S, prefixes: L of S,
 //                           retired: L of S, seeded: L of S, doubts_drafts: BOOL, secrets: L of S,
 //                           gap_first: N, gap_end: N, gap_snapshot: S}
-//   PAIR/aside/NAME/ROW    {mapping: S, row: S, position: B, reason: S, partition: N}
+//   PAIR/aside/NAME/ROW    {mapping: S, row: S, position: B, reason: S, partition: N, sort: N}
 //   PAIR/status            bulletin.h
 //   PAIR/verify/NAME       verify/round.h
 //   PAIR/definition        state/definition.h
@@ -131,15 +131,20 @@ struct MappingRecord {
   bool drifted = false;  // Some of them are of shape: a missing, extra or mistyped attribute.
 };
 
+// The hashes of a key's values (partition/requests/aside_hashes.h). An absent one stands for all
+// values: the table has no sort key, or a note is from a daemon that did not keep the hash.
+struct KeyHashes {
+  std::optional<uint64_t> partition = {};
+  std::optional<uint64_t> sort = {};
+};
+
 // A row that Fastpath does not take.
 struct Aside {
   std::string mapping;
   std::string row;
   Position position;
   std::string reason;
-  // The hash of its item's partition key. Nothing: it has no valid key, or the note is from a
-  // daemon that kept none.
-  std::optional<uint64_t> partition = {};
+  KeyHashes key = {};
 };
 
 // A mapping of any pair that has begun to write a table, and has not left its file.
