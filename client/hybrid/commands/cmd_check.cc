@@ -12,6 +12,7 @@
 #include "client/hybrid/setup/admission.h"
 #include "client/hybrid/setup/check.h"
 #include "client/hybrid/setup/shared_tables.h"
+#include "client/hybrid/state/left_columns.h"
 #include "client/hybrid/write_behind/check_drafts.h"
 
 namespace fastpath::hybrid {
@@ -82,12 +83,37 @@ void CheckPairIsOurs(PairConfig config, const std::string& file, Readiness& foun
     found.notes.push_back("it is unknown whether another pair has this `slot`: " + Words(asked));
 }
 
+// Returns notes. Without Fastpath no column is excused.
+Names ExcuseDroppedColumns(Postgres& postgres, client::Options options,
+                           std::vector<Mapping>& mappings) {
+  Names notes;
+  options.deadline = kCheckAwaitsFastpath;
+  absl::StatusOr<client::Client> client = client::Client::Connect(options);
+  if (!client.ok()) return notes;
+  for (Mapping& mapping : mappings) {
+    const absl::StatusOr<Mapping> excused = WithDroppedColumns(postgres, *client, mapping);
+    if (!excused.ok())
+      return {"it is unknown whether a column of `leave` was dropped: " + Words(excused.status())};
+    mapping = *excused;
+    for (const auto& [name, number] : mapping.dropped) {
+      notes.push_back("the column " + InQuotes(name) + " of mapping " + mapping.name +
+                      " was dropped. Take it out of `leave` before this file serves a new pair or "
+                      "a recreated table");
+    }
+  }
+  return notes;
+}
+
 Exit RunCheck(CheckCommand& command) {
   if (const Exit exit = CompleteCheck(command); exit != kOk) return exit;
   absl::StatusOr<Postgres> postgres = command.server.Connect();
   if (!postgres.ok()) return Refused(postgres.status());
+  Names dropped;
+  if (command.file)
+    dropped = ExcuseDroppedColumns(*postgres, command.file->fastpath, command.options.mappings);
   absl::StatusOr<Readiness> readiness = CheckServer(*postgres, command.options);
   if (!readiness.ok()) return Refused(readiness.status());
+  readiness->notes.insert(readiness->notes.end(), dropped.begin(), dropped.end());
   if (absl::Status drafts = CheckDrafts(*postgres, command.options.mappings, *readiness);
       !drafts.ok()) {
     return Refused(drafts);

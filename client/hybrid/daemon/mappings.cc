@@ -114,6 +114,10 @@ Mappings::Mappings(const PairConfig& config, Modes modes, const PostgresOptions&
           EndedBy(postgres, closed_.get_token()), config.postgres.publication,
           ProjectedPart(config, modes_).mappings,
           [this](size_t mapping, const Hazard& hazard) { return Tolerates(mapping, hazard); },
+          [this](size_t mapping) {
+            std::lock_guard lock(mutex_);
+            return entries_[mapping].record.fingerprint;
+          },
           counters.notices) {
   for (const Mapping& mapping : config.mappings) {
     if (FastpathLeads(modes_.Of(mapping.name).mode)) waiting_.Release(mapping.name);

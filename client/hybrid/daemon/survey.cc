@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/projector/reread.h"
+#include "client/hybrid/state/left_columns.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -36,11 +37,12 @@ absl::StatusOr<Survey::Present> ReadPresent(Postgres& postgres) {
 }  // namespace
 
 Survey::Survey(PostgresOptions postgres, std::string publication, std::vector<Mapping> mappings,
-               Tolerates tolerates, Notices& notices)
+               Tolerates tolerates, Saved saved, Notices& notices)
     : options_(std::move(postgres)),
       publication_(std::move(publication)),
       mappings_(std::move(mappings)),
       tolerates_(std::move(tolerates)),
+      saved_(std::move(saved)),
       notices_(notices),
       findings_(mappings_.size()) {}
 
@@ -130,7 +132,10 @@ absl::StatusOr<bool> Survey::ProveChanged(bool retry) {
       if (!types.ok()) return types.status();
       types_ = std::make_shared<const TypeTable>(*std::move(types));
     }
-    absl::StatusOr<Proof> made = Prove(*postgres_, mappings_[i], std::move(part), *types_);
+    Mapping mapping = mappings_[i];
+    if (const Family* const table = part.Find(mapping.schema, mapping.table))
+      mapping.dropped = DroppedColumns(mapping.leave, *table, saved_(i));
+    absl::StatusOr<Proof> made = Prove(*postgres_, mapping, std::move(part), *types_);
     if (!made.ok() && !absl::IsFailedPrecondition(made.status())) return made.status();
     proof = made.ok() ? std::make_shared<const Proof>(*std::move(made)) : nullptr;
     proved |= proof != nullptr;

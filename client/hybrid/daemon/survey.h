@@ -16,6 +16,7 @@
 #include "client/hybrid/projector/notices.h"
 #include "client/hybrid/projector/proof.h"
 #include "client/hybrid/setup/publication.h"
+#include "client/hybrid/state/records.h"
 
 namespace fastpath::hybrid {
 
@@ -31,9 +32,10 @@ class Survey {
   };
   // Whether the mapping with this index goes on in spite of a doubt.
   using Tolerates = std::function<bool(size_t mapping, const Hazard& hazard)>;
+  using Saved = std::function<Fingerprint(size_t mapping)>;
 
   Survey(PostgresOptions postgres, std::string publication, std::vector<Mapping> mappings,
-         Tolerates tolerates, Notices& notices);
+         Tolerates tolerates, Saved saved, Notices& notices);
 
   // Without `mend` it changes nothing, and takes missing tables for published.
   absl::Status Look(bool mend);
@@ -69,6 +71,7 @@ class Survey {
   const std::string publication_;
   const std::vector<Mapping> mappings_;
   const Tolerates tolerates_;
+  const Saved saved_;
   Notices& notices_;
   std::optional<Postgres> postgres_;
   std::string snapshot_;  // Of the last complete look; empty: there was none.

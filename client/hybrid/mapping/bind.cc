@@ -246,6 +246,7 @@ class BoundMapping::Binder {
 
   absl::Status BindAll() {
     for (const std::string& name : mapping().leave) {
+      if (mapping().dropped.contains(name)) continue;
       const absl::StatusOr<size_t> index = Find(name, mapping().place);
       if (!index.ok()) return index.status();
     }

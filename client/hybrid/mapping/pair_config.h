@@ -5,6 +5,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -83,6 +84,8 @@ struct Mapping {
   // not set, they are copied, and a later one causes a warning.
   std::optional<bool> leave_secrets = {};
   bool shared_table = false;  // Other pairs may write its table, with other keys.
+  // Not from the file: the columns of `leave` that were dropped, with the numbers that they had.
+  std::map<std::string, int> dropped = {};
 
   const std::string& ttl_attribute() const { return ttl ? ttl->attribute : expires; }
   std::string FreshPair() const { return fresh ? pair : ""; }  // As its table must have it.

@@ -46,7 +46,8 @@ class Move {
   std::string rows() const { return QuotedTable(table_->relation()); }
 
   absl::Status ReadTable() {
-    absl::StatusOr<EntityTable> table = EntityTable::Read(session_.postgres(), mapping_);
+    absl::StatusOr<EntityTable> table =
+        EntityTable::Read(session_.postgres(), session_.client(), mapping_);
     if (!table.ok()) return table.status();
     table_.emplace(*std::move(table));
     return guards_.Prepare(rows());

@@ -18,6 +18,8 @@
 //   version T N   of that column's row
 //   filled T N    if its old rows have their value from the catalogue: the ids of its default and
 //                 of the table of large values
+//
+// state/left_columns.h adds facts about the columns of `leave`.
 #include "client/hybrid/projector/fingerprint.h"
 
 #include <algorithm>
@@ -30,6 +32,7 @@
 #include "absl/strings/str_split.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/rows/binding.h"
+#include "client/hybrid/state/left_columns.h"
 #include "partition/model/key.h"
 
 namespace fastpath::hybrid {
@@ -268,6 +271,7 @@ Fingerprint FingerprintOf(const Proof& proof, uint32_t timeline) {
   Facts& facts = made.facts;
   facts["rules"] = mapping.query ? made.shape : Shape(mapping, Relation());
   if (mapping.EndsDrafts()) AddDraftFacts(proof, facts);
+  NoteLeftColumns(mapping, proof.catalogue.families.front(), made);
   std::string order;
   for (const size_t place : rows.key) order += rows.relation.columns[place].name + "\n";
   facts["order"] = Hashed(order);

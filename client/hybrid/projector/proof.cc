@@ -169,9 +169,19 @@ bool Proof::Covers(size_t place, const Relation& relation) const {
   for (const Family::Attribute& attribute : family.columns) {
     if (catalogue.publication.Sends(family, attribute)) sent.push_back(&attribute);
   }
-  for (size_t i = 0; i < relation.columns.size(); ++i) {
-    const Column& column = relation.columns[i];
-    const Family::Attribute* const there = i < sent.size() ? sent[i] : nullptr;
+  const auto& dropped = rules->mapping().dropped;
+  size_t next = 0;
+  int passed = 0;  // The number of the column before this one.
+  for (const Column& column : relation.columns) {
+    const Family::Attribute* const there = next < sent.size() ? sent[next] : nullptr;
+    if (const auto left = dropped.find(column.name); place == 0 && left != dropped.end()) {
+      if (left->second <= passed || (there != nullptr && there->number < left->second))
+        return false;
+      passed = left->second;
+      continue;
+    }
+    ++next;
+    if (there != nullptr) passed = there->number;
     const bool expected = there != nullptr && Has(use.read, there->column.name);
     if (there != nullptr && there->column.name == column.name) {
       if (expected && ShapeOf(column) != ShapeOf(there->column)) return false;

@@ -36,7 +36,7 @@ struct Proof {
   // that identity decides nothing. So this gives such a description the present one.
   Relation Amended(size_t place, Relation relation) const;
   // Whether rows that the stream describes so have what the proof expects of that table. They may
-  // lack columns that were added later.
+  // lack columns that were added later, and have those of `leave` that were dropped.
   bool Covers(size_t place, const Relation& relation) const;
   // The same for a partition, whose description tells its own replica identity.
   bool CoversPartition(size_t place, const Relation& partition) const;

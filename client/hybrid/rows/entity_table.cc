@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/join/source.h"
 #include "client/hybrid/mapping/suggest.h"
+#include "client/hybrid/state/left_columns.h"
 
 namespace fastpath::hybrid {
 
@@ -33,6 +34,13 @@ absl::StatusOr<EntityTable> EntityTable::Read(Postgres& postgres, const Mapping&
     if (absl::Status bad = table.AddDraft(rule, *types); !bad.ok()) return bad;
   }
   return table;
+}
+
+absl::StatusOr<EntityTable> EntityTable::Read(Postgres& postgres, client::Client& client,
+                                              const Mapping& mapping) {
+  const absl::StatusOr<Mapping> excused = WithDroppedColumns(postgres, client, mapping);
+  if (!excused.ok()) return excused.status();
+  return Read(postgres, *excused);
 }
 
 absl::Status EntityTable::AddDraft(const AttributeRule& rule, const TypeTable& types) {

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "client/client.h"
 #include "client/hybrid/rows/binding.h"
 #include "client/hybrid/rows/key.h"
 
@@ -35,6 +36,9 @@ class EntityTable {
 
   // FailedPrecondition: the mapping does not fit the table.
   static absl::StatusOr<EntityTable> Read(Postgres& postgres, const Mapping& mapping);
+  // It also excuses the dropped columns of `leave` (state/left_columns.h).
+  static absl::StatusOr<EntityTable> Read(Postgres& postgres, client::Client& client,
+                                          const Mapping& mapping);
 
   const Binding& binding() const { return *binding_; }
   const Mapping& mapping() const { return binding_->mapping.mapping(); }

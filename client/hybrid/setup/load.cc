@@ -20,6 +20,7 @@
 #include "client/hybrid/projector/targets.h"
 #include "client/hybrid/rows/binding.h"
 #include "client/hybrid/state/adoptions.h"
+#include "client/hybrid/state/left_columns.h"
 #include "client/hybrid/verify/pages.h"
 #include "client/hybrid/verify/view.h"
 
@@ -150,7 +151,9 @@ absl::Status Loader::BindIn(Postgres& postgres, const Mapping& mapping, const st
   const SourceTable& table = source.table = std::move(read->rows);
   const absl::StatusOr<TypeTable> types = ReadTypes(postgres);
   if (!types.ok()) return types.status();
-  absl::StatusOr<BoundMapping> bound = Bind(mapping, table.relation, *types);
+  const absl::StatusOr<Mapping> excused = WithDroppedColumns(postgres, *client_, mapping);
+  if (!excused.ok()) return excused.status();
+  absl::StatusOr<BoundMapping> bound = Bind(*excused, table.relation, *types);
   if (!bound.ok()) return bound.status();
   source.binding = std::make_shared<Binding>(Binding{*std::move(bound), table.relation});
   if (absl::Status status = ReadInOrder(postgres); !status.ok()) return status;

@@ -139,7 +139,7 @@ absl::Status CompareDrafts(const VerifyOptions& options, Records& records, const
                            Verifier::Tell tell) {
   absl::StatusOr<Postgres> postgres = Postgres::Connect(options.postgres);
   if (!postgres.ok()) return postgres.status();
-  const absl::StatusOr<EntityTable> table = EntityTable::Read(*postgres, mapping);
+  const absl::StatusOr<EntityTable> table = EntityTable::Read(*postgres, records.client(), mapping);
   if (!table.ok()) return table.status();
   const absl::StatusOr<BindingPtr> columns = BindDraftColumns(*postgres, *table);
   if (!columns.ok()) return columns.status();

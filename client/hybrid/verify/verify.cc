@@ -15,6 +15,7 @@
 #include "client/hybrid/postgres/times.h"
 #include "client/hybrid/rows/items.h"
 #include "client/hybrid/state/adoptions.h"
+#include "client/hybrid/state/left_columns.h"
 #include "client/hybrid/verify/view.h"
 #include "client/hybrid/workers/stop.h"
 #include "client/hybrid/workers/throttle.h"
@@ -32,11 +33,13 @@ constexpr size_t kToldKeysLimit = 100'000;
 constexpr int kFruitlessAttemptsLimit = 20;
 constexpr std::chrono::milliseconds kSlowRead{20};  // For a hundred rows.
 
-absl::StatusOr<BindingPtr> BindTable(Postgres& postgres, const Mapping& mapping,
-                                     const SourceTable& table) {
+absl::StatusOr<BindingPtr> BindTable(Postgres& postgres, client::Client& client,
+                                     const Mapping& mapping, const SourceTable& table) {
   const absl::StatusOr<TypeTable> types = ReadTypes(postgres);
   if (!types.ok()) return types.status();
-  absl::StatusOr<BoundMapping> bound = Bind(mapping, table.relation, *types);
+  const absl::StatusOr<Mapping> excused = WithDroppedColumns(postgres, client, mapping);
+  if (!excused.ok()) return excused.status();
+  absl::StatusOr<BoundMapping> bound = Bind(*excused, table.relation, *types);
   if (!bound.ok()) return bound.status();
   return std::make_shared<const Binding>(Binding{*std::move(bound), table.relation});
 }
@@ -178,7 +181,7 @@ absl::Status Verifier::Attempt(Pass& pass, Comparison compare, bool& again) {
   };
   const absl::StatusOr<MappingSource> source = ReadSource(looks, pass.mapping);
   if (!source.ok()) return failed(source.status());
-  const absl::StatusOr<BindingPtr> binding = BindTable(looks, pass.mapping, source->rows);
+  const absl::StatusOr<BindingPtr> binding = BindTable(looks, client_, pass.mapping, source->rows);
   if (!binding.ok()) return failed(binding.status());
   const KeyReader keys(*binding);
   if (std::string order = OrderOf(source->rows, keys, *view); order != pass.place.order) {

@@ -97,7 +97,8 @@ absl::Status FeedWriters::Prepare() {
 
 absl::Status FeedWriters::Describe(Writer& writer) {
   if (Clock::now() < writer.read_due) return absl::OkStatus();
-  absl::StatusOr<EntityTable> table = EntityTable::Read(*links_.postgres, *writer.mapping);
+  absl::StatusOr<EntityTable> table =
+      EntityTable::Read(*links_.postgres, links_.client, *writer.mapping);
   if (!table.ok() && !absl::IsFailedPrecondition(table.status())) return table.status();
   if (!table.ok()) writer.failure = table.status();
   writer.table = table.ok() ? std::make_shared<EntityTable>(*std::move(table)) : nullptr;

@@ -116,7 +116,7 @@ absl::StatusOr<std::vector<SeedOutcome>> Seeder::Try(Connection& connection,
   auto known = tables.find(name);
   if (known == tables.end() || known->second.mapping != mapping ||
       now - known->second.read > kSeedTableAgeLimit) {
-    absl::StatusOr<EntityTable> table = EntityTable::Read(*postgres, *mapping);
+    absl::StatusOr<EntityTable> table = EntityTable::Read(*postgres, client_, *mapping);
     if (!table.ok()) return table.status();
     tables.erase(name);
     known = tables.emplace(name, Known{mapping, {*std::move(table)}, now}).first;

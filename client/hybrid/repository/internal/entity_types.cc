@@ -65,7 +65,8 @@ Done EntityTypes::Bind(EntityType& type, Mode mode, std::optional<Postgres>& pos
       if (!made.ok()) return ErrorOf(made.status());
       postgres = *std::move(made);
     }
-    absl::StatusOr<EntityTable> table = EntityTable::Read(*postgres, type.mapping);
+    absl::StatusOr<EntityTable> table =
+        EntityTable::Read(*postgres, stores_.fastpath, type.mapping);
     if (!table.ok()) return ErrorOf(table.status());
     type.table.emplace(*std::move(table));
     type.binding = std::make_shared<Binding>(type.table->binding());
