@@ -11,18 +11,25 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "client/hybrid/commands/commands.h"
+#include "client/hybrid/commands/held_drafts.h"
 #include "client/hybrid/postgres/print.h"
+#include "client/hybrid/postgres/times.h"
 #include "client/hybrid/rows/receipts.h"
 #include "client/hybrid/setup/admission.h"
 #include "client/hybrid/state/records.h"
+#include "client/hybrid/workers/worker.h"
 #include "client/hybrid/write_behind/backlog.h"
+#include "client/hybrid/write_behind/draft_gate.h"
 #include "client/hybrid/write_behind/ended_table.h"
+#include "client/hybrid/write_behind/slot_deletions.h"
 #include "client/hybrid/write_behind/table_feed.h"
 #include "partition/model/json.h"
 #include "partition/protocol/map.h"
 
 namespace fastpath::hybrid {
 namespace {
+
+constexpr std::chrono::seconds kOwedAwaitsDaemon{5};
 
 struct OwedCommand {
   std::string config;
@@ -33,6 +40,9 @@ struct OwedCommand {
   bool write = false;
   bool discard = false;
   bool ended = false;
+  bool held = false;
+  std::vector<uint64_t> ids;
+  std::vector<std::string> attributes;
   uint32_t timeout_s = 60;
 };
 
@@ -68,15 +78,15 @@ std::string BacklogLine(const std::string& table, const Backlog& backlog, bool j
   return out.Name("fullness").Raw(absl::StrCat(backlog.fullest)).EndObject().Take();
 }
 
-absl::Status WriteOwedNow(client::Client& client, const PairConfig& config,
-                          const std::string& table) {
-  spdlog::set_level(spdlog::level::off);  // The report has the refused rows.
+absl::Status WriteOwedOnce(client::Client& client, const PairConfig& config,
+                           const std::string& table, DraftGate& gate) {
   const client::Result<api::Map> map = client.ClusterMap().Wait();
   if (!map.ok()) return ToStatus(map.failure(), "list the groups");
   OwedMetrics metrics;
   FeedLinks links{client,
                   metrics,
                   {.url = config.postgres.url, .password_file = config.postgres.password_file}};
+  links.gate = &gate;
   TableFeed feed(links, table, config.mappings);
   absl::Status failure;
   for (FeedPass pass(api::ReadOwedRequest::ALL, DataGroupsOf(*map)); !pass.done();) {
@@ -84,6 +94,27 @@ absl::Status WriteOwedNow(client::Client& client, const PairConfig& config,
     failure.Update(feed.writers().failure());
   }
   return failure;
+}
+
+absl::Status WriteOwedNow(client::Client& client, const PairConfig& config,
+                          const std::string& table) {
+  spdlog::set_level(spdlog::level::off);  // The report has the refused rows.
+  Records records(client, config.postgres.slot);
+  const auto until = std::chrono::steady_clock::now() + kOwedAwaitsDaemon;
+  for (;; SleepFor(kSlice)) {
+    SlotDeletions slot(records, config, table);
+    DraftGate gate({.url = config.postgres.url, .password_file = config.postgres.password_file},
+                   slot.deletions(), [&] { slot.ReadOn(); });
+    absl::Status status = WriteOwedOnce(client, config, table, gate);
+    if (!status.ok() || gate.refusals() == 0) return status;
+    if (std::chrono::steady_clock::now() < until && !records.ReadActive().value_or("").empty())
+      continue;
+    PrintError(absl::StrCat(
+        "some drafts of ", table,
+        " wait for `fastpath-pair run`, since their rows may have been deleted and inserted again",
+        slot.failure().ok() ? "" : ": ", slot.failure().message()));
+    return status;
+  }
 }
 
 absl::Status DiscardPrinted(client::Client& client, const PairConfig& config,
@@ -133,6 +164,10 @@ Exit PrintEnded(const PairConfig& config, const std::vector<Mapping>& mappings) 
 }
 
 Exit RunOwed(const OwedCommand& command) {
+  if (command.held && command.write && (command.ids.empty() || command.discard)) {
+    PrintError("--held --write needs --id, and excludes --discard");
+    return kUsage;
+  }
   Exit exit = kOk;
   const std::optional<PairConfig> config = ReadConfig(command.config, exit);
   if (!config) return exit;
@@ -144,6 +179,12 @@ Exit RunOwed(const OwedCommand& command) {
   if (command.write) {
     if (absl::Status own = CheckOwnDatabase(*client, *config, command.config); !own.ok())
       return Refused(own);
+  }
+  if (command.held) {
+    const absl::Status status =
+        ServeHeld(*client, config->postgres, *chosen,
+                  {command.write, command.discard, command.ids, command.attributes});
+    return status.ok() ? kOk : Refused(status);
   }
   const absl::StatusOr<std::vector<api::Table>> tables = TablesThatMayOwe(*client, *chosen);
   if (!tables.ok()) return Refused(tables.status());
@@ -191,6 +232,21 @@ void AddOwed(CLI::App& app, Exit& exit) {
           "--ended", command->ended,
           "Print as JSON the unwritten drafts that a DELETE has ended in the last seven days")
       ->excludes("--all", "--wait", "--write", "--discard");
+  added
+      ->add_flag("--held", command->held,
+                 "Print as JSON the drafts that may be those of a deleted row; --write and "
+                 "--discard then apply to these")
+      ->excludes("--all", "--wait", "--ended");
+  added->add_option("--id", command->ids, "Only these held drafts")
+      ->delimiter(',')
+      ->allow_extra_args(false)
+      ->needs("--held");
+  added
+      ->add_option("--only", command->attributes,
+                   "Write only these attributes of a held draft, and discard its others")
+      ->delimiter(',')
+      ->allow_extra_args(false)
+      ->needs("--held", "--write");
   added->callback([command, &exit] { exit = RunOwed(*command); });
 }
 

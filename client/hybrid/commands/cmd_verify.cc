@@ -13,6 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/commands/commands.h"
 #include "client/hybrid/postgres/print.h"
+#include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/projector/notes.h"
 #include "client/hybrid/setup/admission.h"
 #include "client/hybrid/state/mode.h"
@@ -20,6 +21,7 @@
 #include "client/hybrid/verify/verify.h"
 #include "client/hybrid/workers/stop.h"
 #include "client/hybrid/workers/worker.h"
+#include "client/hybrid/write_behind/ended_table.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -72,6 +74,17 @@ bool VerifyDrafts(const VerifyOptions& options, Records& records, const Mapping&
   return status.ok();
 }
 
+// Returns whether no draft is held.
+bool VerifyNoneHeld(const VerifyOptions& options, const std::vector<Mapping>& mappings) {
+  if (std::ranges::none_of(mappings, &Mapping::EndsDrafts)) return true;
+  absl::StatusOr<Postgres> postgres = Postgres::Connect(options.postgres);
+  const absl::StatusOr<uint64_t> held =
+      postgres.ok() ? CountHeld(*postgres, mappings) : postgres.status();
+  if (held.ok() && *held == 0) return true;
+  PrintTextLine(stderr, "note: " + (held.ok() ? HeldWarning(*held) : Words(held.status())));
+  return false;
+}
+
 // Verifies all mappings once. Returns whether they pass.
 bool VerifyAll(Verifier& verifier, Records& records, const std::vector<Mapping>& mappings,
                const VerifyCommand& command, const VerifyOptions& options) {
@@ -93,6 +106,7 @@ bool VerifyAll(Verifier& verifier, Records& records, const std::vector<Mapping>&
   if (!notes.ok()) PrintError(std::string(notes.status().message()));
   totals.set_aside = notes.value_or(0);
   report.End(totals);
+  if (!VerifyNoneHeld(options, mappings) && command.strict) return false;
   if (command.strict && (!notes.ok() || totals.set_aside > 0 || totals.unfit > 0)) return false;
   if (command.strict && (!drafts_compared || totals.drafts > 0)) return false;
   return totals.failed == 0 && totals.differences == totals.repaired;
@@ -164,9 +178,9 @@ void AddVerify(CLI::App& app, Exit& exit) {
       })
       ->capture_default_str();
   added->add_flag("--repair", command->repair, "Rewrite differing items from PostgreSQL's rows");
-  added->add_flag(
-      "--strict", command->strict,
-      "Also fail while any row is set aside, or a written draft differs from its column");
+  added->add_flag("--strict", command->strict,
+                  "Also fail while any row is set aside, a draft is held, or a written draft "
+                  "differs from its column");
   added->add_flag("--watch", command->watch, "Repeat until interrupted");
   added
       ->add_option("--rows-per-second", command->rows_per_second,
@@ -174,7 +188,8 @@ void AddVerify(CLI::App& app, Exit& exit) {
       ->capture_default_str();
   added->add_flag("--json", command->json, "Print one JSON object per line");
   added->footer(
-      "Exit codes: 0 equal, or all repaired; 1 differences, rows set aside or differing drafts "
+      "Exit codes: 0 equal, or all repaired; 1 differences, rows set aside or held or differing "
+      "drafts "
       "with --strict, or "
       "refused; 2 usage");
   added->callback([command, &exit] { exit = RunVerify(*command); });

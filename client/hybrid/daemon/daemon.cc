@@ -16,6 +16,7 @@
 #include "client/hybrid/daemon/cluster_change.h"
 #include "client/hybrid/daemon/fills.h"
 #include "client/hybrid/daemon/follower.h"
+#include "client/hybrid/daemon/held_watch.h"
 #include "client/hybrid/daemon/leftovers.h"
 #include "client/hybrid/daemon/mappings.h"
 #include "client/hybrid/daemon/mode_keeper.h"
@@ -153,8 +154,9 @@ bool Daemon::TakeChangedFile() {
 
 void Daemon::StartConsolidator() {
   consolidator_.reset();
-  consolidator_ = std::make_unique<Consolidator>(options_.config, *client_, owed_,
-                                                 [this] { return claimed_ && holder_->held(); });
+  consolidator_ =
+      std::make_unique<Consolidator>(options_.config, *client_, owed_, counters_.deletions,
+                                     [this] { return claimed_ && holder_->held(); });
 }
 
 // Ok: try again.
@@ -313,6 +315,7 @@ absl::Status Daemon::Follow() {
   const BackgroundVerifier verifier(postgres_, config, *modes, *client_, records_, counters_);
   const Refills refills(postgres_, *client_, records_.pair(), mappings, projector_, generation);
   const Leftovers leftovers(mappings, projector_, records_, counters_, generation);
+  const HeldWatch held(postgres_, config.mappings, counters_);
   Follower follower({postgres_, config.postgres.slot, config.postgres.publication, *start,
                      holder_->token(), end_of_stream.token(), &waiting_, fresh},
                     mappings, projector_, joins, records_, counters_);

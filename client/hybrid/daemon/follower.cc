@@ -106,10 +106,12 @@ absl::Status Follower::Run() {
   options_.waiting->Open(std::move(sender), std::bind_front(&JoinReader::Hurry, &joins_));
   mappings_.NoteEarlierSearches();
   HoldBackForAbsent();
+  counters_.deletions.Rewind(mappings_.absent());
   begun_ = ended_at_ = Clock::now();
   absl::Status status = Follow(*stream);
   if (absl::IsCancelled(status)) status = Finish();
   counters_.streaming = false;
+  counters_.deletions.Rewind();
   {
     std::lock_guard lock(acknowledged_->mutex);
     acknowledged_->waiting = nullptr;
@@ -278,6 +280,7 @@ absl::Status Follower::OnKeepalive(const Keepalive& keepalive) {
   {
     std::lock_guard lock(acknowledged_->mutex);
     acknowledged_->progress.Keepalive(keepalive.end);
+    counters_.deletions.Reach(acknowledged_->progress.received());
     acknowledged_->TellWaiting();
   }
   if (!keepalive.reply_wanted) return absl::OkStatus();
@@ -337,6 +340,7 @@ absl::Status Follower::TakeCommit(const Commit& commit) {
   counters_.received = std::max<uint64_t>(counters_.received, commit.end);
   std::lock_guard lock(acknowledged_->mutex);
   acknowledged_->progress.Commit(commit.end);
+  counters_.deletions.Reach(acknowledged_->progress.received());
   acknowledged_->TellWaiting();
   return absl::OkStatus();
 }
@@ -368,7 +372,9 @@ absl::Status Follower::TakeTruncate(const Truncate& truncate) {
     counters_.changes.Note(relation, begin_.commit);
     const auto bindings = BindingsOf(relation);
     if (!bindings.ok()) return bindings.status();
-    for (const BindingPtr& binding : (*bindings)->list) {
+    std::vector<BindingPtr> told = (*bindings)->list;
+    for (const Mappings::KeyTaker& taker : (*bindings)->key_takers) told.push_back(taker.keys);
+    for (const BindingPtr& binding : told) {
       absl::Status status = mappings_.OnTruncate(binding->name(), position_);
       if (!status.ok()) return status;
     }
@@ -399,21 +405,38 @@ bool Follower::IsNewRow(const std::string& mapping, const RowChange& change, siz
          begin_.commit >= options_.start.record.ServedFor(mapping);
 }
 
+DeletionMark Follower::OpenDeletion(const client::Projection& row, bool inserted,
+                                    Deletion::Kind kind) {
+  OpenDeletions& deletions = counters_.deletions;
+  const bool deleted = row.gone ? begin_.commit >= options_.start.record.ServedFor(row.source)
+                                : inserted && begin_.commit < deletions.TruncatedUntil(row.source);
+  return deleted ? deletions.Open(row.source, row.key, {kind, begin_.commit}) : nullptr;
+}
+
 // A copy brings the row, but cannot tell that its item has the drafts of an earlier one.
 absl::Status Follower::ForwardKey(const Mappings::KeyTaker& taker, const RowChange& change) {
   if (begin_.commit < taker.drafts->gap.end) return absl::OkStatus();  // The copy doubts it.
   const std::string& name = taker.keys->name();
-  const auto rows = taker.keys->mapping.Projections(change, position_);
-  if (absl::IsInvalidArgument(rows.status())) return absl::OkStatus();  // No item has such a key.
-  if (!rows.ok() || !IsNewRow(name, change, rows->size())) return rows.status();
-  if (absl::Status status = WaitForRoom(name); !status.ok()) return status;
-  // The rest of a dropped transaction does not hold back the acknowledgement.
-  if (dropped_at_[name] == begin_.commit) return mappings_.MissNewRow(name, begin_.commit);
-  new_row_at_[name] = begin_.commit;
-  projector_.SeedAlone(
-      name, rows->back().key,
-      {.transaction = begin_.transaction, .doubted = taker.drafts, .announced = true},
-      Sent(name, kChangeBytes));
+  auto rows = taker.keys->mapping.Projections(change, position_);
+  if (absl::IsInvalidArgument(rows.status()))  // No item has the new key.
+    rows = taker.keys->mapping.Departures(change, position_);
+  if (!rows.ok()) return rows.status();
+  const bool inserted = IsNewRow(name, change, rows->size());
+  for (const client::Projection& row : *rows) {
+    DeletionMark deletion = OpenDeletion(row, inserted, Deletion::Kind::kSkipped);
+    if (row.gone ? deletion == nullptr : !inserted) continue;
+    if (absl::Status status = WaitForRoom(name); !status.ok()) return status;
+    // The rest of a dropped transaction does not hold back the acknowledgement.
+    if (dropped_at_[name] == begin_.commit)
+      return inserted ? mappings_.MissNewRow(name, begin_.commit) : absl::OkStatus();
+    if (!row.gone) new_row_at_[name] = begin_.commit;
+    projector_.SeedAlone(name, row.key, row.gone,
+                         {.transaction = begin_.transaction,
+                          .doubted = taker.drafts,
+                          .announced = true,
+                          .deletion = std::move(deletion)},
+                         Sent(name, kChangeBytes));
+  }
   return absl::OkStatus();
 }
 
@@ -441,11 +464,13 @@ absl::Status Follower::Project(const BindingPtr& binding, const RowChange& chang
     names.erase(names.begin());  // A note under the row's former key goes.
   }
   if (!rows.ok()) return rows.status();
-  const SeedCause cause{begin_.transaction, IsNewRow(binding->name(), change, rows->size())};
+  SeedCause cause{begin_.transaction, IsNewRow(binding->name(), change, rows->size())};
   if (cause.inserted && mapping.mapping().EndsDrafts())
     new_row_at_[binding->name()] = begin_.commit;
   std::vector<Change> changes;
   for (client::Projection& row : *rows) {
+    if (mapping.mapping().EndsDrafts())
+      cause.deletion = OpenDeletion(row, cause.inserted, Deletion::Kind::kProjected);
     changes.push_back({.row = std::move(row), .in_turn = true, .cause = cause});
     if (changes.back().row.left_out.empty()) continue;
     changes.back().partial = PartialRowOf(binding, change, begin_.transaction);

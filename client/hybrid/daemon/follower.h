@@ -100,6 +100,8 @@ class Follower {
   absl::Status TakeTruncate(const Truncate& truncate);
   absl::Status Project(const BindingPtr& binding, const RowChange& change);
   bool IsNewRow(const std::string& mapping, const RowChange& change, size_t items) const;
+  // Null unless the row's item may have the drafts of a deleted row.
+  DeletionMark OpenDeletion(const client::Projection& row, bool inserted, Deletion::Kind kind);
   absl::Status ForwardKey(const Mappings::KeyTaker& taker, const RowChange& change);
   absl::Status ReadItems(const BindingPtr& binding, const RowChange& change);
   absl::Status Submit(std::vector<Change> changes);

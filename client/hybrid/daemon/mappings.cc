@@ -9,6 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/daemon/seeded_drafts.h"
+#include "client/hybrid/daemon/truncation.h"
 #include "client/hybrid/mapping/limits.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/projector/fingerprint.h"
@@ -446,7 +447,7 @@ void Mappings::Tell() {
     const std::string& name = entry.mapping.name;
     const MappingRecord& record = entry.record;
     counts.Add(record, entry.mapping.atomic);
-    if (entry.judged && LeftToCopy(entry, 0)) skipped[name] = record.shape_at;
+    if (entry.judged && LeftToCopy(entry.record, 0)) skipped[name] = record.shape_at;
     if (entry.skipped && !entry.TakesKeys()) skipped[name] = kAllCommits;
     rows[name] = std::max(record.rows, record.expected);
     for (size_t i = 0; entry.fits() && i < entry.proof().hazards.size(); ++i) {
@@ -459,6 +460,10 @@ void Mappings::Tell() {
       warnings.push_back(absl::StrCat("mapping ", name, " ", entry.unready));
     }
     NoteOpenCopy(entry);
+    entry.truncated_until =
+        TruncatedUntil(entry.truncated_until, record, entry.skipped, looked_at_);
+    counters_.deletions.SetTruncatedUntil(name,
+                                          entry.mapping.EndsDrafts() ? entry.truncated_until : 0);
     const uint64_t copy = entry.open_copy != nullptr ? entry.open_copy->number : 0;
     if (!entry.judged || entry.locked) {
       waiting_.Hold(name, "is being checked, since its tables have changed");

@@ -175,6 +175,7 @@ class Mappings {
     OpenCopyPtr open_copy = nullptr;
     std::string open_run = {};  // The copy for which `open_copy` got its number.
     Position truncated = {};    // This stream's latest TRUNCATE.
+    Lsn truncated_until = 0;    // See truncation.h.
 
     ProofPtr suspended_by = nullptr;  // The record's gap covers it, but its fingerprint is older.
     std::optional<CleanLook> clean_look = {};  // The stream has not reached it yet.
@@ -232,7 +233,6 @@ class Mappings {
   absl::Status AddKeyTakers(const Relation& relation, Lsn at, Bindings& bindings);
   static bool SkipsRows(const Entry& entry, Lsn at);
   BindingPtr BindKeys(const Entry& entry, Relation relation) const;
-  static bool LeftToCopy(const Entry& entry, Lsn at);
   BindingPtr BindStream(const Entry& entry, size_t place, const Relation& relation) const;
   BindingPtr WithRetired(const Entry& entry, BoundMapping rules, const Relation& relation) const;
   BindingPtr BindCopy(const Entry& entry) const;

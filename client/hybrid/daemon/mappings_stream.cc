@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/daemon/mappings.h"
 #include "client/hybrid/daemon/seeded_drafts.h"
+#include "client/hybrid/daemon/truncation.h"
 #include "client/hybrid/mapping/owners.h"
 #include "client/hybrid/workers/worker.h"
 
@@ -25,14 +26,8 @@ absl::Status NotJudged(const std::string& name) {
 
 }  // namespace
 
-// The copy has these commits. Their rows could only leave items that it does not know of.
-bool Mappings::LeftToCopy(const Entry& entry, Lsn at) {
-  const MappingRecord& record = entry.record;
-  return at < record.shape_at && (!record.whole || record.state == MappingRecord::State::kLive);
-}
-
 bool Mappings::SkipsRows(const Entry& entry, Lsn at) {
-  return entry.skipped || LeftToCopy(entry, at);
+  return entry.skipped || LeftToCopy(entry.record, at);
 }
 
 absl::Status Mappings::MissNewRow(const std::string& name, Lsn at) {
@@ -62,7 +57,7 @@ absl::Status Mappings::LookIfSurprised(uint32_t table, const hybrid::Begin& tran
   {
     std::lock_guard lock(mutex_);
     const bool surprised = std::ranges::any_of(entries_, [&](const Entry& entry) {
-      if (!entry.fits() || LeftToCopy(entry, transaction.commit)) return false;
+      if (!entry.fits() || LeftToCopy(entry.record, transaction.commit)) return false;
       const std::optional<size_t> place = entry.proof().PlaceOf(table);
       return place && !covered(entry, *place);
     });
@@ -100,7 +95,7 @@ absl::StatusOr<Mappings::Bindings> Mappings::OnRelation(const Relation& relation
     const std::optional<size_t> place =
         entry.fits() ? entry.proof().PlaceOf(relation.id) : std::nullopt;
     if (!place) continue;
-    if (!LeftToCopy(entry, at)) {
+    if (!LeftToCopy(entry.record, at)) {
       BindingPtr binding = covered(entry, *place)
                                ? BindStream(entry, *place, entry.proof().Amended(*place, relation))
                                : nullptr;
@@ -131,7 +126,7 @@ absl::Status Mappings::OnPartition(uint32_t table, const Relation& partition,
   for (Entry& entry : entries_) {
     if (!status.ok()) break;
     if (!entry.judged && !entry.absent) return NotJudged(entry.mapping.name);
-    if (!entry.fits() || LeftToCopy(entry, transaction.commit)) continue;
+    if (!entry.fits() || LeftToCopy(entry.record, transaction.commit)) continue;
     const std::optional<size_t> place = entry.proof().PlaceOf(table);
     if (!place || covered(entry, *place)) continue;
     status =
@@ -149,14 +144,15 @@ absl::Status Mappings::OnTruncate(const std::string& name, const Position& posit
   std::lock_guard lock(mutex_);
   Entry& entry = Find(name);
   if (!entry.judged) return NotJudged(name);
-  if (!entry.fits() || LeftToCopy(entry, position.commit)) return absl::OkStatus();
+  entry.truncated_until = kUntilSwept;
+  const TruncateStep step =
+      StepAtTruncate(entry.record, entry.fits(), entry.mapping.query.has_value(), position.commit);
   absl::Status status;
-  if (entry.mapping.query) {  // Items lack what came from the table, or are gone with it.
+  if (step == TruncateStep::kCopy) {
     status = Copy(entry, entry.record, "a table of its query was truncated", position.commit);
-  } else {
+  } else if (step == TruncateStep::kSweep) {
     status = records_.WantSweep(name, position);
-    entry.record.sweep = std::max(entry.record.sweep, {position});
-    entry.record.whole = false;
+    entry.record = WithSweep(entry.record, position);
     entry.truncated = position;
     entry.open_copy = nullptr;
   }

@@ -84,6 +84,8 @@ std::string MetricsText(const Counters& c, int64_t now_us) {
        c.fetched},
       {"rows_reread_total", Counter, "Rows read again for large values", c.reread},
       {"rows_set_aside_total", Counter, "Rows that Fastpath did not take", c.set_aside},
+      {"drafts_held", Gauge, "Drafts that may be a deleted row's: see fastpath-pair owed --held",
+       c.drafts_held},
       {"rows_set_aside", Gauge, "Rows that are set aside now: look at the log", c.held},
       {"items_swept_total", Counter, "Items looked at for rows that are gone", c.removed},
       {"rows_in_flight", Gauge, "Row changes on their way", c.in_flight},

@@ -52,6 +52,7 @@ bool Join(const Change& older, Change& newer) {
   if (!Fold(older.row, newer.row)) return false;
   newer.cause.inserted |= older.cause.inserted;
   if (newer.cause.doubted == nullptr) newer.cause.doubted = older.cause.doubted;
+  if (newer.cause.deletion == nullptr) newer.cause.deletion = older.cause.deletion;
   newer.former.insert(newer.former.end(), older.former.begin(), older.former.end());
   for (size_t i = 0; i < older.names.size(); ++i) {
     if (i == 0 && !newer.names.empty() && newer.names[0] == older.names[0]) continue;
@@ -139,7 +140,8 @@ void Projector::OnAnswer(const WorkPtr& work, size_t index, const ProjectAnswer&
   EndWrite(*work, index);
   if (answer.stale) ++counters_.stale;
   if (answer.too_old) work->end = End::kTooOld;
-  const Change& change = work->changes[index];
+  Change& change = work->changes[index];
+  change.cause.stale = answer.stale;
   // An earlier stream may have written this change without the values that it has now.
   const bool ignored =
       answer.stale && std::count(work->read_first.begin(), work->read_first.end(), index) > 0;
@@ -269,9 +271,10 @@ void Projector::Seed(const WorkPtr& work, size_t index, bool whole) {
                work->drop(index)});
 }
 
-void Projector::SeedAlone(const std::string& mapping, client::Key key, SeedCause cause, Done done) {
+void Projector::SeedAlone(const std::string& mapping, client::Key key, bool gone, SeedCause cause,
+                          Done done) {
   const WorkPtr work = AddAlone(mapping, std::move(done));
-  seeds_->Add({mapping, std::move(key), /*gone=*/false, std::move(cause),
+  seeds_->Add({mapping, std::move(key), gone, std::move(cause),
                [this, work](const absl::Status&) { EndOne(work); }, work->drop(0)});
 }
 

@@ -87,7 +87,8 @@ class Projector {
               const Position& position, Done done);
 
   // Only seeds the item, whose row a copy brings. Requires seeds.
-  void SeedAlone(const std::string& mapping, client::Key key, SeedCause cause, Done done);
+  void SeedAlone(const std::string& mapping, client::Key key, bool gone, SeedCause cause,
+                 Done done);
 
   // The mapping's notes that are older than `before`, without reasons.
   std::vector<Aside> NotesBefore(const std::string& mapping, const Position& before) {

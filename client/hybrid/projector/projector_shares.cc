@@ -245,6 +245,8 @@ bool Projector::JoinLocked(const std::string& lane, Change& change, Done& done) 
   Work& work = *found->second;
   Change& older = work.changes[0];
   const bool next = older.in_turn && change.in_turn && older.row.position < change.row.position;
+  // After a crash, a newer row in the item has to prove that the deletion's drafts are gone.
+  if (older.cause.deletion != nullptr && older.cause.deletion->first) return false;
   if (!next || work.dropped(0) || !Join(older, change)) return false;
   older = std::move(change);
   work.done.push_back(std::move(done));

@@ -12,6 +12,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
+#include "client/hybrid/projector/open_deletions.h"
 #include "client/hybrid/state/gap.h"
 #include "client/item.h"
 
@@ -28,7 +29,9 @@ struct SeedCause {
   bool inserted = false;     // The row is new, so its item may have the drafts of an earlier one.
   // A repair only assumes that, for these drafts. Replaced drafts are kept as ended ones.
   std::shared_ptr<const DoubtedDrafts> doubted = nullptr;
-  bool announced = false;  // The stream has shown the new row, so `doubted` is no guess.
+  bool announced = false;           // The stream has shown the new row, so `doubted` is no guess.
+  DeletionMark deletion = nullptr;  // With `delete_ends_drafts`: a row of this key was deleted.
+  bool stale = false;               // The item had this change already, or a newer one.
 };
 
 class Seeds {

@@ -40,8 +40,8 @@ Blame BlameFor(const absl::Status& error) {
 
 class Halving {
  public:
-  Halving(Postgres& postgres, const EntityTable& table, Led led)
-      : postgres_(postgres), table_(table), led_(led) {}
+  Halving(Postgres& postgres, const EntityTable& table, Led led, DraftGate* gate)
+      : postgres_(postgres), table_(table), led_(led), gate_(gate) {}
 
   absl::Status Commit(std::span<const client::OwedRow* const> rows, std::span<RowOutcome> outcomes,
                       IfLocked if_locked) {
@@ -69,7 +69,7 @@ class Halving {
         Run(if_locked == IfLocked::kSkip ? "BEGIN" : "BEGIN; SET LOCAL lock_timeout = '50ms'");
     if (!status.ok()) return status;
     absl::StatusOr<std::vector<RowOutcome>> written =
-        WriteRows(postgres_, table_, led_, rows, if_locked);
+        WriteRows(postgres_, table_, led_, rows, if_locked, gate_);
     status = written.ok() ? Run("COMMIT") : written.status();
     if (status.ok()) std::move(written->begin(), written->end(), outcomes.begin());
     return status;
@@ -86,6 +86,7 @@ class Halving {
   Postgres& postgres_;
   const EntityTable& table_;
   const Led led_;
+  DraftGate* const gate_;
   int conflicts_ = 0;
   bool checked_ = false;
 };
@@ -103,9 +104,9 @@ absl::StatusOr<Postgres> ConnectForWriting(const PostgresOptions& options) {
 }
 
 absl::StatusOr<std::vector<RowOutcome>> CommitRows(Postgres& postgres, const EntityTable& table,
-                                                   Led led, const OwedRows& rows) {
+                                                   Led led, const OwedRows& rows, DraftGate* gate) {
   std::vector<RowOutcome> outcomes(rows.size());
-  Halving halving(postgres, table, led);
+  Halving halving(postgres, table, led, gate);
   absl::Status status = halving.Commit(rows, outcomes, IfLocked::kSkip);
   // A row that applications update without a pause is never free. It has to queue with them.
   int queued = 0;

@@ -1,9 +1,9 @@
 // The daemon's part of write-behind. It decides when each table is fed (table_feed.h), and when
-// rows that were set aside are tried again. It does not depend on the replication stream, and finds
+// rows that were set aside are tried again. Only draft_gate.h ties it to the stream. It finds
 // by itself the mapped tables that owe rows.
 //
 // Threads: its own. The tables take turns on some, and the commits of mappings that share a table
-// on others. Ownership: the client and the metrics outlive it.
+// on others. Ownership: all references outlive it.
 #pragma once
 
 #include <atomic>
@@ -18,6 +18,7 @@
 
 #include "client/hybrid/workers/turns.h"
 #include "client/hybrid/workers/worker.h"
+#include "client/hybrid/write_behind/draft_gate.h"
 #include "client/hybrid/write_behind/table_feed.h"
 
 namespace fastpath::hybrid {
@@ -26,7 +27,7 @@ class Consolidator {
  public:
   // Works while `active` returns true.
   Consolidator(const PairConfig& config, client::Client& client, OwedMetrics& metrics,
-               std::function<bool()> active);
+               OpenDeletions& deletions, std::function<bool()> active);
 
  private:
   using Clock = std::chrono::steady_clock;
@@ -79,6 +80,7 @@ class Consolidator {
   client::Client& client_;
   OwedMetrics& metrics_;
   const PostgresOptions options_;
+  DraftGate gate_;
   std::deque<Schedule> tables_;
   std::mutex mutex_;    // It guards the next member.
   GroupRanges groups_;  // They come from the latest whole map.

@@ -5,10 +5,16 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "absl/strings/str_join.h"
+#include "client/hybrid/postgres/texts.h"
 #include "partition/model/json.h"
 
 namespace fastpath::hybrid {
 namespace {
+
+constexpr int kHeldPageRows = 100;
+
+std::string HeldTarget(const std::string& table) { return "held:" + table; }
 
 // ASCII fits every database's encoding, so PostgreSQL can refuse no draft. An item's texts are
 // valid UTF-8.
@@ -35,6 +41,20 @@ std::string AsciiJsonOf(const client::Item& item) {
   return ascii;
 }
 
+absl::Status KeepUnder(Postgres& postgres, const Mapping& mapping, const std::string& target,
+                       const OwedRows& rows, std::string (*drafts_of)(const client::OwedRow&)) {
+  std::string sql = "INSERT INTO fastpath_pair.ended (target, key, version, drafts) VALUES ";
+  for (const client::OwedRow* const row : rows) {
+    client::Item key;
+    key.Set(mapping.key.front().attribute, row->key.partition);
+    if (row->key.sort) key.Set(mapping.key.back().attribute, *row->key.sort);
+    absl::StrAppend(&sql, row == rows.front() ? "(" : ",(", postgres.Quote(target), ",",
+                    postgres.Quote(AsciiJsonOf(key)), ",", row->version, ",",
+                    postgres.Quote(drafts_of(*row)), ")");
+  }
+  return postgres.Query(sql, "keep drafts in fastpath_pair.ended").status();
+}
+
 }  // namespace
 
 // Without a primary key, a publication of all tables would forbid DELETE.
@@ -51,16 +71,8 @@ const OwnTable kEndedTable{
         "EXPLAIN DELETE FROM fastpath_pair.ended"};
 
 absl::Status KeepEnded(Postgres& postgres, const Mapping& mapping, const OwedRows& rows) {
-  std::string sql = "INSERT INTO fastpath_pair.ended (target, key, version, drafts) VALUES ";
-  for (const client::OwedRow* const row : rows) {
-    client::Item key;
-    key.Set(mapping.key.front().attribute, row->key.partition);
-    if (row->key.sort) key.Set(mapping.key.back().attribute, *row->key.sort);
-    absl::StrAppend(&sql, row == rows.front() ? "(" : ",(", postgres.Quote(mapping.into), ",",
-                    postgres.Quote(AsciiJsonOf(key)), ",", row->version, ",",
-                    postgres.Quote(AsciiJsonOf(row->values)), ")");
-  }
-  return postgres.Query(sql, "keep drafts in fastpath_pair.ended").status();
+  return KeepUnder(postgres, mapping, mapping.into, rows,
+                   [](const client::OwedRow& row) { return AsciiJsonOf(row.values); });
 }
 
 absl::Status PruneEnded(Postgres& postgres, const std::string& target) {
@@ -89,6 +101,67 @@ absl::Status ReadEnded(Postgres& postgres, const std::string& target,
     if (!row.ok() || !*row) return row.status();
     visit(std::string((*row)->text(0, 0)));
   }
+}
+
+absl::Status KeepHeld(Postgres& postgres, const Mapping& mapping, const OwedRows& rows) {
+  return KeepUnder(postgres, mapping, HeldTarget(mapping.into), rows,
+                   [](const client::OwedRow& row) {
+                     std::vector<client::Value> removed;
+                     for (const std::string& name : row.removed)
+                       removed.push_back(client::Value::String(name));
+                     client::Item drafts;
+                     for (const auto& [name, value] : row.values) drafts.Set("=" + name, value);
+                     drafts.Set("removed", client::Value::List(std::move(removed)));
+                     return AsciiJsonOf(drafts);
+                   });
+}
+
+absl::StatusOr<uint64_t> CountHeld(Postgres& postgres, const std::vector<Mapping>& mappings) {
+  const absl::StatusOr<bool> there = kEndedTable.Exists(postgres);
+  if (!there.ok()) return there.status();
+  if (!*there) return uint64_t{0};
+  std::string targets = "NULL";
+  for (const Mapping& mapping : mappings)
+    absl::StrAppend(&targets, ", ", postgres.Quote(HeldTarget(mapping.into)));
+  const absl::StatusOr<Rows> count = postgres.Query(
+      absl::StrCat("SELECT pg_catalog.count(*) FROM fastpath_pair.ended WHERE target IN (", targets,
+                   ")"),
+      "count the held drafts");
+  if (!count.ok()) return count.status();
+  return NumberOf<uint64_t>(count->text(0, 0));
+}
+
+absl::StatusOr<std::vector<HeldDraft>> ReadHeld(Postgres& postgres, const std::string& table,
+                                                const std::vector<uint64_t>& ids, uint64_t after) {
+  std::vector<HeldDraft> page;
+  const absl::StatusOr<bool> there = kEndedTable.Exists(postgres);
+  if (!there.ok()) return there.status();
+  if (!*there) return page;
+  const absl::StatusOr<Rows> rows = postgres.Query(
+      absl::StrCat("SELECT id, key, drafts, pg_catalog.to_json(ended_at) FROM fastpath_pair.ended "
+                   "WHERE target = ",
+                   postgres.Quote(HeldTarget(table)), " AND id > ", after,
+                   ids.empty() ? "" : absl::StrCat(" AND id IN (", absl::StrJoin(ids, ","), ")"),
+                   " ORDER BY id LIMIT ", kHeldPageRows),
+      "read the held drafts");
+  if (!rows.ok()) return rows.status();
+  for (int i = 0; i < rows->size(); ++i) {
+    page.push_back({NumberOf<uint64_t>(rows->text(i, 0)), std::string(rows->text(i, 1)),
+                    std::string(rows->text(i, 2)), std::string(rows->text(i, 3))});
+  }
+  return page;
+}
+
+absl::Status DeleteHeld(Postgres& postgres, uint64_t id) {
+  return postgres
+      .Query(absl::StrCat("DELETE FROM fastpath_pair.ended WHERE id = ", id), "delete a held draft")
+      .status();
+}
+
+std::string HeldWarning(uint64_t count) {
+  return absl::StrCat("drafts are held (", count,
+                      "), since their keys have new rows, and they may be those of the deleted "
+                      "ones. `fastpath-pair owed --held` prints them");
 }
 
 }  // namespace fastpath::hybrid

@@ -6,10 +6,16 @@
 //
 // `target` is the table in Fastpath. `key` and `drafts` are items in DynamoDB's JSON.
 //
+// The table also has the held drafts, so that they need no new privilege. Their `target` is
+// "held:" and the table, which no release prunes. Their `drafts` has "=" before each
+// attribute's name, and the list `removed`.
+//
 // Threads: the connection's.
 #pragma once
 
+#include <cstdint>
 #include <string>
+#include <vector>
 
 #include "absl/functional/function_ref.h"
 #include "client/hybrid/mapping/pair_config.h"
@@ -26,5 +32,22 @@ absl::Status PruneEnded(Postgres& postgres, const std::string& target);
 // Calls `visit` with a JSON object for each row, oldest first.
 absl::Status ReadEnded(Postgres& postgres, const std::string& target,
                        absl::FunctionRef<void(const std::string&)> visit);
+
+struct HeldDraft {
+  uint64_t id = 0;
+  // The columns as JSON.
+  std::string key;
+  std::string drafts;
+  std::string held_at;
+};
+
+// As KeepEnded.
+absl::Status KeepHeld(Postgres& postgres, const Mapping& mapping, const OwedRows& rows);
+absl::StatusOr<uint64_t> CountHeld(Postgres& postgres, const std::vector<Mapping>& mappings);
+// Returns the next few after this id, oldest first. Without `ids` it reads all of the table.
+absl::StatusOr<std::vector<HeldDraft>> ReadHeld(Postgres& postgres, const std::string& table,
+                                                const std::vector<uint64_t>& ids, uint64_t after);
+absl::Status DeleteHeld(Postgres& postgres, uint64_t id);
+std::string HeldWarning(uint64_t count);
 
 }  // namespace fastpath::hybrid

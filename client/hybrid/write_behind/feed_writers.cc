@@ -26,7 +26,8 @@ absl::Status CommitBatch(FeedLinks& links, const EntityTable& table, Led led, Ow
     times.push_back(entry.times);
   }
   if (rows.empty()) return absl::OkStatus();
-  auto outcomes = CommitOverLostVersions(links.client, *links.postgres, table, led, rows, times);
+  auto outcomes =
+      CommitOverLostVersions(links.client, *links.postgres, table, led, rows, times, links.gate);
   for (size_t i = 0; outcomes.ok() && i < rows.size(); ++i) {
     batch.entries[i].outcome = std::move((*outcomes)[i]);
   }

@@ -37,6 +37,7 @@ struct FeedLinks {
   // If set, it runs the commits of each mapping one by one, on other threads.
   std::function<void(const std::string& mapping, Commit)> hand_over = nullptr;
   std::optional<Postgres> postgres = std::nullopt;
+  DraftGate* gate = nullptr;
 
   absl::Status Connect();  // Unless it is connected.
 };

@@ -20,10 +20,8 @@ struct RowTimes {
 };
 
 // Like CommitRows, but a row also replaces such a version.
-absl::StatusOr<std::vector<RowOutcome>> CommitOverLostVersions(client::Client& client,
-                                                               Postgres& postgres,
-                                                               const EntityTable& table, Led led,
-                                                               const OwedRows& rows,
-                                                               const std::vector<RowTimes>& times);
+absl::StatusOr<std::vector<RowOutcome>> CommitOverLostVersions(
+    client::Client& client, Postgres& postgres, const EntityTable& table, Led led,
+    const OwedRows& rows, const std::vector<RowTimes>& times, DraftGate* gate);
 
 }  // namespace fastpath::hybrid

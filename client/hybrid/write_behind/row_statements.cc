@@ -74,11 +74,16 @@ std::string RowStatements::Select(const List& rows) const {
                       Values(rows, keys_), " JOIN ", table_, " had ON ", SameKey("had"));
 }
 
-// An age is negative once the numbers have gone half round their circle.
 std::string RowStatements::OlderThan(const List& rows, uint32_t transaction) const {
+  return absl::StrCat("SELECT place FROM (", Writers(rows, transaction), ") writers WHERE older");
+}
+
+// An age is negative once the numbers have gone half round their circle.
+std::string RowStatements::Writers(const List& rows, uint32_t transaction) const {
   const std::string age = absl::StrCat("pg_catalog.age('", transaction, "'::pg_catalog.xid)");
-  return absl::StrCat("SELECT owed.place FROM ", Values(rows, keys_), " JOIN ", table_, " had ON ",
-                      SameKey("had"), " WHERE ", age, " >= 0 AND pg_catalog.age(had.xmin) > ", age);
+  return absl::StrCat("SELECT owed.place, had.xmin AS writer, ", age,
+                      " >= 0 AND pg_catalog.age(had.xmin) > ", age, " AS older FROM ",
+                      Values(rows, keys_), " JOIN ", table_, " had ON ", SameKey("had"));
 }
 
 std::string RowStatements::Update(const List& rows) const {

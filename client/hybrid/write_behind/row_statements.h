@@ -25,6 +25,8 @@ class RowStatements {
   std::string Select(const List& rows) const;
   // The places of the rows that were last written before this transaction.
   std::string OlderThan(const List& rows, uint32_t transaction) const;
+  // For each row that exists: its place, its xmin, and whether that is before this transaction.
+  std::string Writers(const List& rows, uint32_t transaction) const;
   std::string Update(const List& rows) const;  // Requires has_values().
   std::string Insert(const List& rows) const;
   std::string Delete(const List& rows) const;

@@ -1,5 +1,6 @@
 #include "client/hybrid/write_behind/seed_items.h"
 
+#include <algorithm>
 #include <map>
 #include <string>
 #include <utility>
@@ -15,6 +16,7 @@
 #include "client/hybrid/write_behind/ended_table.h"
 #include "client/hybrid/write_behind/row_statements.h"
 #include "client/hybrid/write_behind/settle_deleted.h"
+#include "client/hybrid/write_behind/tainted_items.h"
 #include "partition/model/seed.h"
 
 namespace fastpath::hybrid {
@@ -27,24 +29,28 @@ constexpr std::chrono::milliseconds kSeedCallLimit{3000};
 class Seeding {
  public:
   Seeding(client::Client& client, Postgres& postgres, SeedTable& table, SeedGuard guard,
-          const std::vector<const Seeds::Request*>& requests)
+          const std::vector<const Seeds::Request*>& requests, const std::vector<bool>& tainted)
       : client_(client),
         postgres_(postgres),
         table_(table.table),
         types_(table.types),
         guard_(guard),
         outcomes_(requests.size()) {
-    for (size_t i = 0; i < requests.size(); ++i) open_.push_back({requests[i], &outcomes_[i]});
+    for (size_t i = 0; i < requests.size(); ++i)
+      open_.push_back({requests[i], &outcomes_[i], tainted[i]});
   }
 
   absl::StatusOr<std::vector<SeedOutcome>> Run() && {
     for (const auto step :
          {&Seeding::ReadItems, &Seeding::ReadOwed, &Seeding::KeepSeen, &Seeding::Settle,
-          &Seeding::Lock, &Seeding::ReadRows, &Seeding::SpareWritten, &Seeding::SpareOldRows,
-          &Seeding::KeepDoubted, &Seeding::Write}) {
+          &Seeding::ConfirmHeld, &Seeding::OverwriteBusy, &Seeding::Lock, &Seeding::ReadRows,
+          &Seeding::SpareWritten, &Seeding::SpareOldRows, &Seeding::KeepDoubted, &Seeding::Write,
+          &Seeding::RemoveUnseeded}) {
       if (open_.empty()) break;
       if (absl::Status status = (this->*step)(); !status.ok()) return status;
-      std::erase_if(open_, [](const Open& item) { return item.fields.empty() && !item.may_end; });
+      std::erase_if(open_, [](const Open& item) {
+        return item.key.empty() || (item.fields.empty() && !item.may_end && !item.tainted);
+      });
     }
     if (!locked_) return std::move(outcomes_);
     const absl::StatusOr<Rows> ended = postgres_.Query("ROLLBACK", "unlock the versions of drafts");
@@ -56,6 +62,7 @@ class Seeding {
   struct Open {
     const Seeds::Request* request;
     SeedOutcome* outcome;
+    bool tainted;
     Row key = {};
     client::Item drafts = {};
     uint64_t version = 0;
@@ -76,10 +83,10 @@ class Seeding {
       });
     }
     const StreamGap& gap() const { return request->cause.doubted->gap; }
-    void TryAgain() {
-      outcome->kind = SeedOutcome::Kind::kUnseen;
+    void TryAgain(SeedOutcome::Kind why = SeedOutcome::Kind::kUnseen) {
+      outcome->kind = why;
       fields.clear();
-      may_end = false;
+      may_end = tainted = false;
     }
   };
 
@@ -96,7 +103,7 @@ class Seeding {
       const bool doubted =
           cause.doubted && absl::c_linear_search(cause.doubted->attributes, field.attribute);
       const bool replaces =
-          guard_ == SeedGuard::kItemVersion && (gone || cause.inserted || doubted);
+          guard_ == SeedGuard::kItemVersion && (gone || cause.inserted || doubted || item.tainted);
       const bool present = item.drafts.Find(field.attribute) != nullptr;
       if (field.draft && (present ? replaces : !gone)) item.fields.push_back(&field);
     }
@@ -114,10 +121,12 @@ class Seeding {
       client::Result<client::GetAnswer> got = reads[i].get();
       if (got.code() == api::TABLE_NOT_FOUND) continue;  // Its successor gets a copy.
       if (!got.ok()) return Later(got.failure(), "read the drafts of an item");
-      if (!got->item && !open_[i].request->gone) continue;
+      const bool absent = !got->item;
+      if (absent && !open_[i].request->gone && !open_[i].tainted) continue;
       open_[i].drafts = std::move(got->item).value_or(client::Item());
       open_[i].version = got->version;
       ChooseFields(open_[i]);
+      if (absent) open_[i].fields.clear();
     }
     return absl::OkStatus();
   }
@@ -132,9 +141,12 @@ class Seeding {
       Open& item = open_[i];
       if (!*owed) {
         item.may_end = false;
-      } else if (item.request->gone || item.request->cause.inserted ||
+        item.tainted &= !item.drafts.empty();
+      } else if (item.tainted || item.request->gone || item.request->cause.inserted ||
                  item.request->cause.doubted) {
-        item.left = {**owed, item.key, item.version, item.may_end};
+        const bool uncut =
+            item.tainted && item.request->cause.deletion->kind == Deletion::Kind::kSkipped;
+        item.left = {**owed, item.key, item.version, item.may_end, item.tainted, uncut};
       } else {
         item.Skip(**owed);
       }
@@ -165,10 +177,48 @@ class Seeding {
     for (Open& item : open_) {
       item.may_end = false;
       if (!item.left) continue;
-      if (item.left->fate == LeftDrafts::Fate::kOwed) item.Skip(item.left->owed);
+      item.outcome->held = item.left->held;
+      if (item.left->fate == LeftDrafts::Fate::kOwed) {
+        item.Skip(item.left->owed);
+        item.tainted = false;  // The key had no row, so the drafts wait for the next one.
+      }
       if (item.left->fate == LeftDrafts::Fate::kLocked) item.TryAgain();
     }
     return status;
+  }
+
+  // A newer save still has the held values, also if the item needs no seed.
+  absl::Status ConfirmHeld() {
+    std::vector<std::pair<Open*, Pending<std::optional<client::OwedRow>>>> reads;
+    for (Open& item : open_) {
+      if (guard_ == SeedGuard::kItemVersion && item.outcome->held)
+        reads.emplace_back(&item, Launch(client_.GetOwed(item.request->key, kSeedCallLimit)));
+    }
+    for (auto& [item, read] : reads) {
+      const client::Result<std::optional<client::OwedRow>> owed = read.get();
+      if (!owed.ok()) return Later(owed.failure(), "read an owed row");
+      if (*owed) item->TryAgain(SeedOutcome::Kind::kChanged);
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status OverwriteBusy() {
+    if (guard_ != SeedGuard::kLock || std::ranges::none_of(open_, &Open::tainted))
+      return absl::OkStatus();
+    if (absl::Status status = ReadRows(); !status.ok()) return status;
+    for (Open& item : open_) {
+      const std::optional<Row> row = std::exchange(item.row, std::nullopt);
+      if (!item.tainted || !row) continue;
+      const absl::StatusOr<client::Item> columns = table_.DraftsOf(*row);
+      if (!columns.ok()) return absl::UnavailableError(columns.status().message());
+      const absl::StatusOr<bool> clean =
+          OverwriteTainted(client_, postgres_, table_.mapping(),
+                           {item.left ? item.left->owed : client::OwedRow{.key = item.request->key},
+                            item.drafts, *columns});
+      if (!clean.ok()) return absl::UnavailableError(clean.status().message());
+      if (!*clean) item.TryAgain();
+    }
+    return absl::OkStatus();
   }
 
   absl::Status Lock() {
@@ -206,10 +256,14 @@ class Seeding {
     client::Projection seed{item.request->key, model::kSeedSource,
                             model::SeedPosition(exact ? item.version : model::kSeedAnyVersion)};
     seed.gone = item.request->gone;
+    if (item.tainted && item.row) seed.gone = false;
     if (item.row.has_value() == seed.gone) return seed;
-    const absl::StatusOr<client::Item> columns =
-        seed.gone ? client::Item() : table_.DraftsOf(*item.row);
-    if (!columns.ok()) return item.outcome->refusal = columns.status(), seed;
+    absl::StatusOr<client::Item> columns = seed.gone ? client::Item() : table_.DraftsOf(*item.row);
+    if (!columns.ok()) item.outcome->refusal = columns.status();
+    if (!item.outcome->refusal.ok()) {
+      if (!item.tainted) return seed;
+      columns = client::Item();
+    }
     for (const EntityTable::Field* const field : item.fields) {
       const client::Value* const column = columns->Find(field->attribute);
       const client::Value* const draft = item.drafts.Find(field->attribute);
@@ -218,6 +272,7 @@ class Seeding {
       seed.owned.push_back(field->attribute);
       if (column != nullptr) seed.values.Set(field->attribute, *column);
     }
+    seed.gone = item.request->gone && seed.values.empty();
     return seed;
   }
 
@@ -322,6 +377,18 @@ class Seeding {
     return absl::OkStatus();
   }
 
+  // A deleted row's drafts go even if the item cannot hold the seeds. The new row's change tells
+  // why.
+  absl::Status RemoveUnseeded() {
+    std::erase_if(open_,
+                  [](const Open& item) { return !item.tainted || item.outcome->refusal.ok(); });
+    absl::Status status = Write();
+    for (const Open& item : open_) {
+      if (item.request->gone) item.outcome->refusal = absl::OkStatus();
+    }
+    return status;
+  }
+
   static absl::Status Later(const client::Failure& failure, const std::string& trying) {
     return absl::UnavailableError(ToStatus(failure, trying).message());
   }
@@ -341,7 +408,10 @@ class Seeding {
 absl::StatusOr<std::vector<SeedOutcome>> SeedItems(
     client::Client& client, Postgres& postgres, SeedTable& table, SeedGuard guard,
     const std::vector<const Seeds::Request*>& requests) {
-  return Seeding(client, postgres, table, guard, requests).Run();
+  const absl::StatusOr<std::vector<bool>> tainted =
+      FindTainted(client, table.table.mapping(), requests);
+  if (!tainted.ok()) return absl::UnavailableError(tainted.status().message());
+  return Seeding(client, postgres, table, guard, requests, *tainted).Run();
 }
 
 }  // namespace fastpath::hybrid

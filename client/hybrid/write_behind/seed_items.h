@@ -39,6 +39,7 @@ struct SeedOutcome {
   Kind kind = Kind::kEnded;
   absl::Status refusal;   // With kEnded, the reason why the item cannot hold its seeds.
   bool replaced = false;  // With kEnded: a blind repair has replaced a draft.
+  bool held = false;
 };
 
 struct SeedTable {

@@ -59,6 +59,10 @@ bool Seeder::Wants(const std::string& mapping) { return Find(mapping) != nullptr
 
 void Seeder::Add(Request request) {
   const std::string mapping = request.mapping;
+  const bool swept = request.gone && request.cause.transaction == 0;
+  if (swept && counters_ != nullptr && counters_->deletions.TruncatedUntil(mapping) == kUntilSwept)
+    request.cause.deletion =
+        counters_->deletions.Open(mapping, request.key, {Deletion::Kind::kSwept});
   turns_.Add(mapping, {std::move(request)});
 }
 
@@ -83,9 +87,15 @@ void Seeder::Serve(Connection& connection, Jobs::Turn& turn) {
     connection = {};
     turn.failed = true;
     turn.later = std::move(tried);
+    for (Job& job : turn.later) {  // A seed may succeed where OverwriteTainted cannot.
+      if (job.request.cause.deletion != nullptr)
+        job.changes = std::min(job.changes, kSeedChangesLimit - 1);
+    }
     return Fail(turn.later, outcomes.status());
   }
   CountReplaced(turn.mapping, *outcomes);
+  if (counters_ != nullptr && std::ranges::any_of(*outcomes, &SeedOutcome::held))
+    counters_->recount_held = true;
   size_t unseen = 0;
   for (size_t i = 0; i < tried.size(); ++i) {
     const SeedOutcome& outcome = (*outcomes)[i];
@@ -146,9 +156,11 @@ void Seeder::Fail(std::vector<Job>& jobs, const absl::Status& error) {
   }
   if (!KeepsRowsUnread(error)) return;
   for (Job& job : std::exchange(jobs, {})) {
-    // No note would remember an announced row. It waits until its table fits, or its backlog is
-    // dropped.
-    const bool waits = job.request.cause.announced && !SqlState(error).starts_with("22");
+    // No note would remember an announced row or a deletion. It waits until its table fits, or its
+    // backlog is dropped.
+    const SeedCause& cause = job.request.cause;
+    const bool waits =
+        (cause.announced || cause.deletion != nullptr) && !SqlState(error).starts_with("22");
     if (++job.refusals < kSeedRefusalsLimit || waits) {
       jobs.push_back(std::move(job));
     } else {  // No later change would remove the note of a deleted row.

@@ -3,12 +3,14 @@
 #include <spdlog/spdlog.h>
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/rows/items.h"
 #include "client/hybrid/rows/receipts.h"
 #include "client/hybrid/state/records.h"
+#include "client/hybrid/write_behind/draft_rules.h"
 #include "client/hybrid/write_behind/ended_table.h"
 #include "client/hybrid/write_behind/row_statements.h"
 
@@ -23,6 +25,8 @@ OwedRows OwedRowsOf(const LeftList& items) {
   return rows;
 }
 
+bool MayBeKept(const LeftDrafts* item) { return item->may_end || item->tainted; }
+
 // A version above the item's may be from a lost history. Only the feed can judge that.
 bool IsInPostgres(const LeftDrafts& item, uint64_t version) {
   return version == item.owed.version ||
@@ -36,7 +40,7 @@ absl::Status ToRetry(const absl::Status& status) {
 
 // A save after the cut may be meant for the key's next row.
 absl::Status SpareLaterSaves(client::Client& client, const std::string& source, LeftList items) {
-  std::erase_if(items, [](const LeftDrafts* item) { return !item->may_end; });
+  std::erase_if(items, [](const LeftDrafts* item) { return !item->may_end || item->uncut; });
   std::vector<client::Key> keys;
   for (const LeftDrafts* const item : items) keys.push_back(item->owed.key);
   const absl::StatusOr<std::vector<FenceFacts>> fences = ProbeFences(client, source, keys);
@@ -53,33 +57,53 @@ absl::Status KeepSettleable(Postgres& postgres, LeftList& items) {
   if (!versions.ok()) return ToRetry(versions.status());
   const LeftList all = std::exchange(items, {});
   for (size_t i = 0; i < all.size(); ++i) {
-    if (all[i]->may_end || IsInPostgres(*all[i], (*versions)[i])) items.push_back(all[i]);
+    if (MayBeKept(all[i]) || IsInPostgres(*all[i], (*versions)[i])) items.push_back(all[i]);
   }
   return absl::OkStatus();
 }
 
-// Requires the locks of the versions. A row that is back gets the drafts: they may be its own.
-absl::Status EndWithoutRows(Postgres& postgres, const EntityTable& table, LeftList& items) {
+// Requires the locks of the versions. Leaves the items whose drafts it has ended or held.
+absl::Status EndOrHold(Postgres& postgres, const EntityTable& table, LeftList& items) {
   if (items.empty()) return absl::OkStatus();
   RowStatements::List keys;
   for (const LeftDrafts* const item : items) keys.push_back(&item->key);
-  const absl::StatusOr<Rows> back = postgres.Query(
+  const absl::StatusOr<Rows> found = postgres.Query(
       RowStatements(postgres, table, Led::kDrafts).Select(keys), "look for deleted rows");
-  if (!back.ok()) return back.status();
-  for (int i = 0; i < back->size(); ++i) items[NumberOf<size_t>(back->text(i, 0))] = nullptr;
-  std::erase(items, nullptr);
+  if (!found.ok()) return found.status();
+  std::vector<bool> back(items.size());
+  for (int i = 0; i < found->size(); ++i) back[NumberOf<size_t>(found->text(i, 0))] = true;
+  const LeftList all = std::exchange(items, {});
+  OwedRows ended, held;
+  std::set<std::pair<std::string, uint64_t>> kept;  // A key may be deleted twice in one batch.
+  for (size_t i = 0; i < all.size(); ++i) {
+    const DraftFate fate = FateOfDrafts(all[i]->tainted, all[i]->may_end, back[i]);
+    if (fate == DraftFate::kStays) continue;
+    items.push_back(all[i]);
+    all[i]->held = fate == DraftFate::kHeld;
+    const client::OwedRow& row = all[i]->owed;
+    if (!kept.emplace(KeyBytes(row.key), row.version).second) continue;
+    if (fate == DraftFate::kHeld && !row.deleted) held.push_back(&row);
+    if (fate == DraftFate::kEnds && !row.values.empty()) ended.push_back(&row);
+  }
   if (items.empty()) return absl::OkStatus();
-  OwedRows rows = OwedRowsOf(items);
-  absl::Status status = RaiseVersions(postgres, rows);
-  std::erase_if(rows, [](const client::OwedRow* row) { return row->values.empty(); });
-  if (status.ok() && !rows.empty()) status = KeepEnded(postgres, table.mapping(), rows);
+  absl::Status status = RaiseVersions(postgres, OwedRowsOf(items));
+  if (status.ok() && !ended.empty()) status = KeepEnded(postgres, table.mapping(), ended);
+  if (status.ok() && !held.empty()) status = KeepHeld(postgres, table.mapping(), held);
   return ToRetry(status);
+}
+
+void LogSettled(const std::string& mapping, const LeftList& items) {
+  const auto held = std::ranges::count_if(
+      items, [](const LeftDrafts* item) { return item->held && !item->owed.deleted; });
+  if (held > 0) spdlog::warn("drafts_held mapping={} items={}", mapping, held);
+  if (held < std::ssize(items))
+    spdlog::info("drafts_ended mapping={} items={}", mapping, std::ssize(items) - held);
 }
 
 // Leaves the items that may get a receipt. The commit also takes earlier claims to the disk.
 absl::Status CommitSettled(Postgres& postgres, const EntityTable& table, LeftList& items) {
   absl::Status status;
-  if (std::ranges::any_of(items, &LeftDrafts::may_end)) status = kEndedTable.Ensure(postgres);
+  if (std::ranges::any_of(items, MayBeKept)) status = kEndedTable.Ensure(postgres);
   if (status.ok()) status = postgres.Query("BEGIN", "settle drafts").status();
   if (!status.ok()) return ToRetry(status);
   const auto versions = LockVersions(postgres, OwedRowsOf(items), IfLocked::kSkip);
@@ -91,14 +115,14 @@ absl::Status CommitSettled(Postgres& postgres, const EntityTable& table, LeftLis
       all[i]->fate = LeftDrafts::Fate::kLocked;
     } else if (IsInPostgres(*all[i], *(*versions)[i])) {
       items.push_back(all[i]);
-    } else if (all[i]->may_end) {
+    } else if (MayBeKept(all[i])) {
       ended.push_back(all[i]);
     }
   }
-  status = EndWithoutRows(postgres, table, ended);
+  status = EndOrHold(postgres, table, ended);
   if (status.ok()) status = postgres.Query("COMMIT", "settle drafts").status();
   if (!status.ok() || ended.empty()) return status;
-  spdlog::info("drafts_ended mapping={} items={}", table.mapping().name, ended.size());
+  LogSettled(table.mapping().name, ended);
   items.insert(items.end(), ended.begin(), ended.end());
   return status;
 }

@@ -1,6 +1,6 @@
 // Settles the owed rows that deleted rows have left (client/hybrid/DESIGN.md "Drafts of deleted
-// rows"): those that PostgreSQL has already, and those that a DELETE ends. It writes no row of the
-// mapping's table, and may be repeated after any step.
+// rows"): those that PostgreSQL has already, and those that a DELETE ends or holds. It writes no
+// row of the mapping's table, and may be repeated after any step.
 //
 // Threads: the connection's; the call blocks.
 #pragma once
@@ -26,7 +26,10 @@ struct LeftDrafts {
   Row key;  // It has the columns of the relation, and values in those of the key.
   uint64_t item_version = 0;
   bool may_end = false;  // The row was deleted, and the mapping ends drafts.
+  bool tainted = false;  // The drafts may be a deleted row's, even if the key has a row again.
+  bool uncut = false;    // The deletion was not sent to the item, so all saves came before it.
   Fate fate = Fate::kOwed;
+  bool held = false;  // With kSettled.
 };
 
 // Sets the fates. Requires different items, changes that queries see, and a connection from

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/postgres/texts.h"
+#include "client/hybrid/write_behind/draft_gate.h"
 #include "client/hybrid/write_behind/row_statements.h"
 
 namespace fastpath::hybrid {
@@ -50,11 +51,12 @@ absl::StatusOr<Row> OwedColumns(const EntityTable& table, Led led, const client:
 class RowsWrite {
  public:
   RowsWrite(Postgres& postgres, const EntityTable& table, Led led, const OwedRows& owed,
-            IfLocked if_locked)
+            IfLocked if_locked, DraftGate* gate)
       : postgres_(postgres),
         table_(table),
         led_(led),
         if_locked_(if_locked),
+        gate_(gate),
         owed_(owed),
         statements_(postgres, table, led),
         rows_(owed.size()),
@@ -62,7 +64,8 @@ class RowsWrite {
 
   absl::StatusOr<std::vector<RowOutcome>> Run() && {
     Convert();
-    for (const auto step : {&RowsWrite::KeepNewer, &RowsWrite::Plan, &RowsWrite::Write}) {
+    for (const auto step :
+         {&RowsWrite::KeepNewer, &RowsWrite::Plan, &RowsWrite::KeepAdmitted, &RowsWrite::Write}) {
       if (open_.empty()) break;
       if (absl::Status status = (this->*step)(); !status.ok()) return status;
     }
@@ -193,6 +196,22 @@ class RowsWrite {
     return absl::OkStatus();
   }
 
+  absl::Status KeepAdmitted() {
+    if (gate_ == nullptr || led_ != Led::kDrafts || !table_.mapping().EndsDrafts() ||
+        updates_.empty())
+      return absl::OkStatus();
+    OwedRows owed;
+    for (const size_t place : updates_) owed.push_back(owed_[place]);
+    const auto admitted = gate_->Admit(postgres_, table_, ListOf(updates_), owed);
+    if (!admitted.ok()) return admitted.status();
+    Places waiting;
+    const Places asked = std::exchange(updates_, {});
+    for (size_t i = 0; i < asked.size(); ++i)
+      ((*admitted)[i] ? updates_ : waiting).push_back(asked[i]);
+    std::erase_if(open_, [&](size_t place) { return std::ranges::binary_search(waiting, place); });
+    return absl::OkStatus();
+  }
+
   absl::Status CheckInserted() {
     const absl::StatusOr<std::vector<Found>> found = Lock(inserts_);
     if (!found.ok()) return found.status();
@@ -223,6 +242,7 @@ class RowsWrite {
   const EntityTable& table_;
   const Led led_;
   const IfLocked if_locked_;
+  DraftGate* const gate_;
   const OwedRows& owed_;
   const RowStatements statements_;
   std::vector<absl::StatusOr<Row>> rows_;
@@ -236,9 +256,9 @@ class RowsWrite {
 }  // namespace
 
 absl::StatusOr<std::vector<RowOutcome>> WriteRows(Postgres& postgres, const EntityTable& table,
-                                                  Led led, const OwedRows& rows,
-                                                  IfLocked if_locked) {
-  return RowsWrite(postgres, table, led, rows, if_locked).Run();
+                                                  Led led, const OwedRows& rows, IfLocked if_locked,
+                                                  DraftGate* gate) {
+  return RowsWrite(postgres, table, led, rows, if_locked, gate).Run();
 }
 
 absl::Status CheckWritable(Postgres& postgres, const EntityTable& table, Led led) {

@@ -13,6 +13,8 @@
 
 namespace fastpath::hybrid {
 
+class DraftGate;
+
 struct RowOutcome {
   enum class Kind : uint8_t {
     kWritten,
@@ -25,10 +27,12 @@ struct RowOutcome {
 };
 
 // Takes rows of different items, and returns an outcome for each. After an error the caller must
-// roll back. Errors are the connection's, or InvalidArgument if one of the rows is wrong.
+// roll back. Errors are the connection's, or InvalidArgument if one of the rows is wrong. A row
+// that the `gate` does not admit counts as locked.
 absl::StatusOr<std::vector<RowOutcome>> WriteRows(Postgres& postgres, const EntityTable& table,
                                                   Led led, const OwedRows& rows,
-                                                  IfLocked if_locked = IfLocked::kWait);
+                                                  IfLocked if_locked = IfLocked::kWait,
+                                                  DraftGate* gate = nullptr);
 
 // Finds errors that every row would have: a missing column or right. Writes nothing, and needs no
 // transaction.
