@@ -82,6 +82,18 @@ groups:
             fastpath-pair owed --ended prints the drafts for seven days. Save those again whose rows
             were not deleted.
 
+      - alert: FastpathPairHeldDrafts
+        expr: >-
+          max by (job) (fastpath_pair_drafts_held) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            {{ $labels.job }} holds drafts back, since their keys were deleted and have new rows.
+          description: >-
+            fastpath-pair owed --held prints the drafts. Write the values that belong to the new rows
+            with --write, and give up the others with --discard.
+
       - alert: FastpathPairNotStreaming
         expr: >-
           max by (job) (fastpath_pair_streaming and fastpath_pair_active == 1) == 0

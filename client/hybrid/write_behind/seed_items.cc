@@ -337,7 +337,7 @@ class Seeding {
     std::vector<client::OwedRow> replaced;
     uint64_t guessed = 0;
     for (const Open& item : open_) {
-      if (!item.request->cause.doubted || item.request->gone) continue;
+      if (!item.request->cause.doubted || !item.row) continue;
       client::OwedRow row = ReplacedOf(item);
       if (row.values.empty()) continue;
       replaced.push_back(std::move(row));

@@ -1,7 +1,7 @@
 # The pair with PostgreSQL while it runs: its pure pieces, and the whole with real servers.
 fastpath_test_program(hybrid_tests 0 fastpath_pair client_test_server)
 foreach(suite pieces progress start compare wait http position pgoutput values pair_config mapping
-              write_mappings join_query join_plan work backlog turns)
+              write_mappings join_query join_plan work backlog turns decisions)
   fastpath_test(hybrid_${suite} ${suite}_test.cc)
 endforeach()
 fastpath_test(hybrid_clone_rule clone_rule_test.cc)
@@ -40,6 +40,7 @@ endforeach()
 set_property(TEST hybrid_fills APPEND PROPERTY ENVIRONMENT "PROTOC=$<TARGET_FILE:protobuf::protoc>")
 pair_suite(hybrid_fresh ${python} ${here}/fresh_test.py)
 pair_suite(hybrid_fresh_pg18 ${here}/on_postgres_18 ${python} ${here}/fresh_test.py Log)
+pair_suite(hybrid_odd_rows ${python} ${here}/odd_rows_test.py)
 pair_suite(hybrid_restores ${python} ${here}/restores_test.py)
 pair_suite(hybrid_migrations ${python} ${here}/migrations/migrations_test.py)
 pair_suite(hybrid_fresh_proof ${python} ${here}/fresh_proof_test.py)

@@ -114,7 +114,8 @@ class DeletedRows(seeded.Case):
         self.start()
         pair.eventually("old drafts are deleted", lambda: not self.sql("SELECT id FROM fastpath_pair.ended WHERE version = 1"))
         self.assertEqual(self.listed("--ended"), [(3, "secret"), (4, "for the next row")])
-        self.assertEqual(self.notes_after_inserting(3, 4), ["new", "secret", "new", "new"])  # Row 2 was back, without a claim.
+        self.assertEqual(self.notes_after_inserting(3, 4), ["new"] * 4)
+        self.assertEqual(self.listed("--held"), [(2, "secret")])  # Row 2 was back, without a claim.
 
     def test_a_crash_repeats_a_deletion_with_its_first_cut(self):
         self.begin_late("crashed", rows=4)

@@ -642,7 +642,7 @@ class RowsSetAside(fresh_reads.Case):
             self.assert_fails("set_aside", "`fastpath-pair set-aside`", row=row)
         self.assert_all_fail(self.reads(rows[0], indexes=True))
         well = self.reads(rows.stop, indexes=True)
-        wide = {name: well.pop(name) for name in list(well) if "Scan" in name or "index" in name}
+        wide = {name: well.pop(name) for name in list(well) if "Scan" in name or "global index" in name}
         self.assert_all_fail(wide)
         self.assert_all_get(77, well)
 
@@ -660,7 +660,7 @@ class RowsSetAside(fresh_reads.Case):
         self.assert_all_get(78, self.reads(indexes=True))
         self.assert_price(None, row=6)
 
-    def test_many_or_unknown_keys_fail_the_table(self) -> None:
+    def test_many_or_unfit_keys_fail_no_other_row(self) -> None:
         self.goods("id numeric PRIMARY KEY, name text, price numeric", rows=102)
         self.sql("UPDATE $t SET price = 'NaN' WHERE id BETWEEN 2 AND 101")  # The copy sets these aside.
         self.follow(mapping())
@@ -668,7 +668,8 @@ class RowsSetAside(fresh_reads.Case):
         self.assert_commit_is_read()
         for bad in ("UPDATE $t SET price = 'NaN' WHERE id = 102", "INSERT INTO $t VALUES ('NaN')"):
             self.sql(bad)
-            self.assert_fails("set_aside", "many rows are set aside, or one without a known key")
+            self.assert_commit_is_read()
+            self.assert_all_fail({"Scan": self.reads()["Scan"]})
             self.sql("DELETE FROM $t WHERE id > 1")
             self.assert_commit_is_read()
 

@@ -307,6 +307,16 @@ tests:
         exp_samples: [{labels: '{alertname="FastpathPairStartedAnew"}', value: 1}]
       - {eval_time: 130m, expr: ALERTS, exp_samples: []}
 
+  - name: FastpathPairHeldDrafts until the last one is gone
+    interval: 1m
+    input_series:
+      - {series: 'fastpath_pair_drafts_held{job="fastpath-pair", instance="a"}', values: 2x5 0x5}
+    promql_expr_test:
+      - eval_time: 4m
+        expr: count by (alertname) (ALERTS{alertstate="firing", alertname=~".*Drafts"})
+        exp_samples: [{labels: '{alertname="FastpathPairHeldDrafts"}', value: 1}]
+      - {eval_time: 9m, expr: 'ALERTS{alertname=~".*Drafts"}', exp_samples: []}
+
   - name: FastpathPairOnlyOutdatedDaemons once the current daemon is gone
     interval: 1m
     input_series:

@@ -1,0 +1,239 @@
+"""One odd key, dropped column or reused key harms nobody else. Every pair here has the file that `init --fresh` writes."""
+
+import contextlib
+import itertools
+import json
+import subprocess
+import threading
+
+import both_stores
+import drafts
+import fresh_reads
+import pair
+import seeded
+
+BEHIND = 'write_behind = { title = "title", body = "body" }\nwrite_every_ms = 50\n'
+NEW_ROW = "INSERT INTO @ VALUES (1, 'bob', 'untitled', 'empty');"
+REUSE = "DELETE FROM @ WHERE id = 1;" + NEW_ROW
+
+
+class Case(seeded.Case):
+    def init(self, name, columns, rows, more=""):
+        """Returns the warnings of `init`."""
+        self.name, self.port, world = name, pair.free_ports(1), self.world
+        self.sql(f"CREATE TABLE @ ({columns}); INSERT INTO @ VALUES {rows}")
+        made = subprocess.run(
+            [pair.BIN / "fastpath-pair", "init", f"host=127.0.0.1 port={world.postgres.port} dbname=postgres user=pair", "--fresh",
+             "--tables", name, "--slot", name, "--endpoints", f"127.0.0.1:{world.fastpath.port}", "--listen", f"127.0.0.1:{self.port}"],
+            capture_output=True, text=True, check=True)
+        self.daemon = world.daemon(name, "")
+        self.daemon.config.write_text(made.stdout + more, encoding="utf-8")
+        self.table = both_stores.dynamodb(world.fastpath).Table(name)
+        self.start()
+        return made.stderr
+
+    def get(self, **key):
+        return fresh_reads.answer(lambda: self.table.get_item(Key=key, ConsistentRead=True).get("Item"))
+
+    def save(self, key, **values):
+        self.table.update_item(Key={"id": key}, AttributeUpdates={name: {"Value": value} for name, value in values.items()})
+
+    def status(self):
+        return json.loads(self.daemon.run("status", "--json").stdout)
+
+    def await_sql(self, query, expected):
+        pair.eventually(lambda: f"{query} gives {expected}, not {self.sql(query)}", lambda: self.sql(query) == expected)
+
+    @contextlib.contextmanager
+    def daemon_down(self):
+        self.daemon.end()
+        yield
+        self.start()
+
+
+class UnfitKeys(Case):
+    def query(self, person):
+        return self.table.query(KeyConditionExpression="person = :p", ExpressionAttributeValues={":p": person}, ConsistentRead=True)
+
+    def assert_refused(self, read):
+        def refused():
+            got = fresh_reads.attempt(read)
+            self.assertIsInstance(got, fresh_reads.NotFresh)
+            return got.reason == "set_aside"
+        pair.eventually("the reason is set_aside", refused)
+
+    def assert_only_the_lists_of_person_2_fail(self, **sort):
+        self.assertEqual(fresh_reads.answer(lambda: self.query("1"))["Count"], 1)
+        self.assertTrue(self.get(person="1", **sort) and self.get(person="2", **sort))
+        self.assert_refused(lambda: self.query("2"))
+        self.assert_refused(lambda: self.table.scan(ConsistentRead=True))
+
+    def test_a_read_fails_only_if_it_could_hold_the_row(self):
+        told = self.init("tags", "person text, tag text, score numeric, PRIMARY KEY (person, tag)", "(1, 'ok'), (2, 'ok')")
+        for rows in ("VALUES (2, ''), (2, repeat('x', 1100))", "VALUES ('', 'ok', 0), ('2', 'nan', 'NaN')",
+                     "SELECT n, '' FROM generate_series(3, 130) n"):
+            self.sql("INSERT INTO @ " + rows)
+            self.assert_only_the_lists_of_person_2_fail(tag="ok")
+            if "repeat" not in rows:
+                self.assert_refused(lambda: self.table.get_item(Key={"person": "2", "tag": "nan"}, ConsistentRead=True))
+        self.sql("DELETE FROM @ WHERE tag <> 'ok' OR person = ''")
+        self.assertEqual(fresh_reads.answer(lambda: self.table.scan(ConsistentRead=True))["Count"], 2)
+        self.assertIn('"tag" is empty or has over 1024 bytes', told)
+
+    def test_a_separator_in_a_copied_row(self):
+        told = self.init("skills", "person text, tag text, n int, PRIMARY KEY (person, tag, n)", "(1, 'C', 1), (2, 'C', 1), (2, 'C#', 1)")
+        self.daemon.end()
+        self.start()
+        self.assert_only_the_lists_of_person_2_fail(tag_n="C#1")
+        self.assertIn('"tag" contains #', told)
+
+
+class LeftColumns(Case):
+    def users(self, name):
+        self.init(name, "id int PRIMARY KEY, access_token text, password text, name text, title text, body text",
+                  "(1, 'hush', 'hush', 'ann')", BEHIND)
+
+    def test_a_dropped_column_stops_nothing(self):
+        self.users("dropped")
+        self.sql("ALTER TABLE @ DROP access_token")
+        self.wait()
+        with self.daemon_down():
+            self.sql("UPDATE @ SET name = 'bea'; ALTER TABLE @ DROP password")
+        with self.daemon_down():
+            self.sql("ALTER TABLE @ ADD city text; INSERT INTO @ VALUES (2, 'cy', 'seeded', NULL, 'Rome')")
+        self.assertEqual(self.get(id=1), {"id": 1, "name": "bea"})
+        self.assertEqual(self.get(id=2), {"id": 2, "name": "cy", "title": "seeded", "city": "Rome"})
+        self.save(1, body="saved")
+        self.await_sql("SELECT body FROM @ WHERE id = 1", "saved")
+        self.daemon.do("check")
+        self.daemon.do("verify", "--strict")
+        self.assertEqual((self.daemon.count("mapping_stopped"), self.daemon.count("backfill_needed")), (0, 1))
+
+    def test_renames_moves_and_typos_stop_the_mapping(self):
+        def assert_stops():
+            pair.eventually("the mapping stops", lambda: self.status()["mappings"][0]["state"] == "stopped")
+            self.assertEqual([self.daemon.run(*each).returncode for each in (["check"], ["verify", "--repair"])], [1, 1])
+            self.assertNotIn("hush", str(self.table.scan()["Items"]))
+        self.users("doubted")
+        for change, undo in (("RENAME access_token TO plain", "RENAME plain TO access_token"),
+                             ("ADD plain text; UPDATE @ SET plain = access_token; ALTER TABLE @ DROP access_token", "DROP plain")):
+            self.sql(f"BEGIN; ALTER TABLE @ {change}; COMMIT")
+            assert_stops()
+            self.sql(f"ALTER TABLE @ {undo}")
+            self.wait()
+        self.edit_config('"password"]', '"pasword"]')
+        assert_stops()
+
+
+class HeldDrafts(Case):
+    def notes(self, name, more=""):
+        self.init(name, "id int PRIMARY KEY, author text, title text, body text", "(1, 'ann', '', ''), (2, 'cy', '', '')", BEHIND + more)
+        self.sql("""CREATE TABLE @_seen (body text);
+            CREATE FUNCTION @_see() RETURNS trigger LANGUAGE plpgsql AS
+                $$ BEGIN INSERT INTO public.@_seen VALUES (NEW.body); RETURN NEW; END $$;
+            CREATE TRIGGER see AFTER UPDATE ON @ FOR EACH ROW WHEN (NEW.author = 'bob') EXECUTE FUNCTION @_see()""")
+
+    def held(self, *options):
+        done = self.daemon.run("owed", "--held", *options)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        return [json.loads(line) for line in done.stdout.splitlines()]
+
+    def assert_nothing_leaks(self):
+        self.assertEqual(self.get(id=1)["body"], "empty")
+        self.save(1, title="later")
+        self.await_sql("SELECT title, body FROM @ WHERE id = 1", "later|empty")
+        self.assertEqual(self.sql("SELECT DISTINCT body FROM @_seen"), "empty")
+
+    def paused_stream(self):
+        return fresh_reads.paused(int(self.sql("SELECT active_pid FROM pg_replication_slots WHERE slot_name = '@'")))
+
+    @contextlib.contextmanager
+    def repeating(self, step):
+        done = threading.Event()
+        thread = threading.Thread(target=lambda: [step(n) for n in itertools.takewhile(lambda _: not done.is_set(), itertools.count())])
+        thread.start()
+        try:
+            yield
+        finally:
+            done.set()
+            thread.join()
+
+    def test_the_example_of_the_manual(self):
+        self.notes("example")
+        with self.daemon_down():
+            self.save(1, body="private")
+            self.save(2, body="stayed")
+            self.sql(REUSE + "UPDATE @ SET author = 'Cy' WHERE id = 2")
+            self.save(1, title="Holiday")
+            written = self.daemon.run("owed", "--write")
+            self.assertEqual(self.sql("SELECT body FROM @ ORDER BY id").split(), ["empty", "stayed"], written.stderr)
+            self.assertEqual((written.returncode, "may have been deleted" in written.stderr), (1, True))
+        self.assert_nothing_leaks()
+        pair.eventually("status tells", lambda: "owed --held" in str(self.status()["warnings"]))
+        self.assertEqual(self.daemon.run("verify", "--strict").returncode, 1)
+        with self.daemon_down():
+            self.sql("UPDATE fastpath_pair.ended SET ended_at = now() - interval '1 year'")
+        pair.eventually("the metric tells", lambda: "\nfastpath_pair_drafts_held 1\n" in pair.support.ask(self.port, "/metrics")[1])
+        [draft] = self.held()
+        self.assertEqual(draft["values"], {"body": {"S": "private"}, "title": {"S": "Holiday"}})
+        chosen = ("--write", "--id", str(draft["id"]))
+        wrong = (["--write"], ["--write", "--id", "0"], [*chosen, "--only", "titel"])
+        self.assertEqual([self.daemon.run("owed", "--held", *each).returncode for each in wrong], [2, 1, 1])
+        self.held(*chosen, "--only", "title")
+        self.await_sql("SELECT title, body FROM @ WHERE id = 1", "Holiday|empty")
+        self.daemon.do("verify", "--strict")
+        pair.eventually("the warning ends", lambda: not self.status()["warnings"])
+
+    def check_every_way(self):
+        for way in (f"BEGIN; {REUSE} {REUSE} COMMIT", "BEGIN; UPDATE @ SET id = 9, author = '' WHERE id = 1;" + NEW_ROW + "COMMIT",
+                    "TRUNCATE @;" + NEW_ROW, REUSE + "ALTER TABLE @ ADD a int DEFAULT 1",
+                    "TRUNCATE @;" + NEW_ROW + "ALTER TABLE @ DROP a"):
+            with self.subTest(way):
+                with self.daemon_down():
+                    self.save(1, body="private")
+                    self.sql(way)
+                self.assert_nothing_leaks()
+                self.assertEqual([each["values"]["body"]["S"] for each in self.held("--discard", self.name)], ["private"])
+
+    def test_every_way_to_reuse_a_key(self):
+        self.notes("ways")
+        self.check_every_way()
+
+    @pair.effort.only_long
+    def test_every_way_with_atomic_transactions(self):
+        self.notes("atomic", "atomic = true\n")
+        self.check_every_way()
+
+    def test_a_late_stream_and_an_editor_that_never_pauses(self):
+        self.notes("late")
+        self.save(1, body="private")
+        self.save(2, body="first")
+        self.drain()
+        sdk = drafts.sdk(self.world)
+        with contextlib.ExitStack() as editors:
+            with self.paused_stream():
+                self.sql(REUSE)
+                self.save(1, title="Holiday")
+                for body in ("second", "third"):
+                    self.save(2, body=body)
+                    self.await_sql("SELECT body FROM @ WHERE id = 2", body)
+                for _ in range(3):
+                    editors.enter_context(self.repeating(lambda n: drafts.autosave(sdk, self.name, 1, title=str(n))))
+            self.wait()
+        self.assert_nothing_leaks()
+        self.assertEqual(self.held()[0]["values"]["body"], {"S": "private"})
+
+    def test_a_row_that_changes_all_the_time_gets_its_drafts(self):
+        self.notes("busy")
+        self.sql("CREATE SEQUENCE @_turns")
+        changes = """DO $$ BEGIN WHILE (SELECT body FROM @ WHERE id = 1) <> 'saved' AND nextval('@_turns') < 20000 LOOP
+            UPDATE @ SET author = random() WHERE id = 1; COMMIT; PERFORM pg_sleep(0.01); END LOOP; END $$"""
+        with self.repeating(lambda _: self.sql(changes)):
+            self.await_sql("SELECT is_called FROM @_turns", "t")
+            self.save(1, body="saved")
+            self.drain()
+        self.assertEqual((self.sql("SELECT body FROM @ WHERE id = 1"), self.held()), ("saved", []))
+
+
+if __name__ == "__main__":
+    drafts.main()
