@@ -51,6 +51,27 @@ absl::Status SpareLaterSaves(client::Client& client, const std::string& source, 
   return absl::OkStatus();
 }
 
+absl::StatusOr<std::vector<bool>> FindRowsAgain(Postgres& postgres, const EntityTable& table,
+                                                const LeftList& items) {
+  RowStatements::List keys;
+  for (const LeftDrafts* const item : items) keys.push_back(&item->key);
+  const absl::StatusOr<Rows> found = postgres.Query(
+      RowStatements(postgres, table, Led::kDrafts).Select(keys), "look for deleted rows");
+  if (!found.ok()) return found.status();
+  std::vector<bool> back(items.size());
+  for (int i = 0; i < found->size(); ++i) back[NumberOf<size_t>(found->text(i, 0))] = true;
+  return back;
+}
+
+// Drafts that cannot end stay owed while their key has no row, and so need no lock.
+absl::Status SpareWithoutRows(Postgres& postgres, const EntityTable& table, LeftList items) {
+  std::erase_if(items, [](const LeftDrafts* item) { return item->may_end || !item->tainted; });
+  if (items.empty()) return absl::OkStatus();
+  const absl::StatusOr<std::vector<bool>> back = FindRowsAgain(postgres, table, items);
+  for (size_t i = 0; back.ok() && i < items.size(); ++i) items[i]->tainted = (*back)[i];
+  return back.status();
+}
+
 // Leaves out the items that stay owed anyway, so that their locks delay nothing.
 absl::Status KeepSettleable(Postgres& postgres, LeftList& items) {
   const absl::StatusOr<std::vector<uint64_t>> versions = ReadVersions(postgres, OwedRowsOf(items));
@@ -65,18 +86,13 @@ absl::Status KeepSettleable(Postgres& postgres, LeftList& items) {
 // Requires the locks of the versions. Leaves the items whose drafts it has ended or held.
 absl::Status EndOrHold(Postgres& postgres, const EntityTable& table, LeftList& items) {
   if (items.empty()) return absl::OkStatus();
-  RowStatements::List keys;
-  for (const LeftDrafts* const item : items) keys.push_back(&item->key);
-  const absl::StatusOr<Rows> found = postgres.Query(
-      RowStatements(postgres, table, Led::kDrafts).Select(keys), "look for deleted rows");
-  if (!found.ok()) return found.status();
-  std::vector<bool> back(items.size());
-  for (int i = 0; i < found->size(); ++i) back[NumberOf<size_t>(found->text(i, 0))] = true;
+  const absl::StatusOr<std::vector<bool>> back = FindRowsAgain(postgres, table, items);
+  if (!back.ok()) return back.status();
   const LeftList all = std::exchange(items, {});
   OwedRows ended, held;
   std::set<std::pair<std::string, uint64_t>> kept;  // A key may be deleted twice in one batch.
   for (size_t i = 0; i < all.size(); ++i) {
-    const DraftFate fate = FateOfDrafts(all[i]->tainted, all[i]->may_end, back[i]);
+    const DraftFate fate = FateOfDrafts(all[i]->tainted, all[i]->may_end, (*back)[i]);
     if (fate == DraftFate::kStays) continue;
     items.push_back(all[i]);
     all[i]->held = fate == DraftFate::kHeld;
@@ -132,6 +148,7 @@ absl::Status CommitSettled(Postgres& postgres, const EntityTable& table, LeftLis
 absl::Status SettleDeleted(client::Client& client, Postgres& postgres, const EntityTable& table,
                            std::vector<LeftDrafts*> items, std::chrono::milliseconds limit) {
   absl::Status status = SpareLaterSaves(client, table.mapping().name, items);
+  if (status.ok()) status = SpareWithoutRows(postgres, table, items);
   if (status.ok() && !items.empty()) status = KeepSettleable(postgres, items);
   if (status.ok() && !items.empty()) status = CommitSettled(postgres, table, items);
   if (!status.ok()) return status;

@@ -9,11 +9,10 @@
 
 #include "absl/status/statusor.h"
 #include "client/hybrid/rows/entity_table.h"
+#include "client/hybrid/write_behind/draft_gate.h"
 #include "client/hybrid/write_behind/versions.h"
 
 namespace fastpath::hybrid {
-
-class DraftGate;
 
 struct RowOutcome {
   enum class Kind : uint8_t {

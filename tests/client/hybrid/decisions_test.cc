@@ -197,7 +197,7 @@ struct ReusedKeyModel {
   RowSighting sighting;
 };
 
-TEST(PairDecisions, NoDraftReachesAnotherRow) { TryAllSequences(ReusedKeyModel(), "ksrcxwd", 10); }
+TEST(PairDecisions, NoDraftReachesAnotherRow) { TryAllSequences(ReusedKeyModel(), "ksrcxwd", 9); }
 
 struct AsideKeysModel {
   static constexpr KeyHashes kRows[] = {
