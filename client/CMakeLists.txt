@@ -3,7 +3,7 @@ file(GLOB library CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc
      ${CMAKE_CURRENT_SOURCE_DIR}/primitives/*.cc ${CMAKE_CURRENT_SOURCE_DIR}/streams/*.cc
      ${CMAKE_CURRENT_SOURCE_DIR}/internal/*.cc ${CMAKE_CURRENT_SOURCE_DIR}/internal/io/*.cc
      ${CMAKE_CURRENT_SOURCE_DIR}/internal/io/tls/*.cc ${CMAKE_CURRENT_SOURCE_DIR}/primitives/internal/*.cc
-     ${CMAKE_CURRENT_SOURCE_DIR}/walk/*.cc ${CMAKE_CURRENT_SOURCE_DIR}/health/*.cc)
+     ${CMAKE_CURRENT_SOURCE_DIR}/walk/*.cc ${CMAKE_CURRENT_SOURCE_DIR}/health/*.cc ${CMAKE_CURRENT_SOURCE_DIR}/names/*.cc)
 find_package(OpenSSL 3 REQUIRED)
 add_library(fastpath_client STATIC ${library})
 add_library(fastpath::client ALIAS fastpath_client)
@@ -44,7 +44,7 @@ find_package(CURL REQUIRED)
 find_package(EXPAT REQUIRED)
 file(GLOB aws CONFIGURE_DEPENDS aws/*.cc)
 add_library(fastpath_aws STATIC ${aws})
-target_link_libraries(fastpath_aws PUBLIC fastpath_formats Threads::Threads PRIVATE CURL::libcurl EXPAT::EXPAT)
+target_link_libraries(fastpath_aws PUBLIC fastpath_formats Threads::Threads PRIVATE fastpath_client CURL::libcurl EXPAT::EXPAT)
 fastpath_above_model(fastpath_aws)
 
 # The log's queue, crash records and the end of a shutdown, in all three programs.

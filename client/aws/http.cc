@@ -12,7 +12,9 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/cord.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "client/aws/options.h"
+#include "client/names/look_up.h"
 
 namespace fastpath::client::aws {
 namespace {
@@ -29,6 +31,7 @@ const char* OtherSystemsAuthorities() {
 }
 
 constexpr CurlLong kConnectTimeout_s = 5;
+constexpr std::chrono::milliseconds kLookUpSlice{100};  // Between the polls of `abandoned`.
 // An exchange ends if it stays below this speed for this long.
 constexpr CurlLong kSlowestBytesPerSecond = 1024;
 constexpr CurlLong kStall_s = 15;
@@ -36,6 +39,30 @@ constexpr char kNotSent[] = "fastpath/not-sent";  // The name of a payload.
 constexpr size_t kAnswerHeadersLimit = 200;
 
 using CurlHandle = std::unique_ptr<CURL, decltype(&curl_easy_cleanup)>;
+using CurlList = std::unique_ptr<curl_slist, decltype(&curl_slist_free_all)>;
+
+// Empty if the URL has no such part.
+std::string PartOfUrl(const std::string& text, CURLUPart part) {
+  const std::unique_ptr<CURLU, decltype(&curl_url_cleanup)> url(curl_url(), curl_url_cleanup);
+  curl_url_set(url.get(), CURLUPART_URL, text.c_str(),
+               CURLU_NON_SUPPORT_SCHEME | CURLU_GUESS_SCHEME);
+  char* found = nullptr;
+  if (curl_url_get(url.get(), part, &found, 0) != CURLUE_OK) return "";
+  std::string copy = found;
+  curl_free(found);
+  return copy;
+}
+
+std::string PortOfUrl(const std::string& url, bool of_proxy) {
+  if (std::string port = PartOfUrl(url, CURLUPART_PORT); !port.empty()) return port;
+  return PartOfUrl(url, CURLUPART_SCHEME) == "https" ? "443" : of_proxy ? "1080" : "80";
+}
+
+// libcurl knows localhost itself, and only it can encode international names.
+bool NeedsLookUp(const std::string& host) {
+  return !host.empty() && !host.starts_with('[') && !names::IsIpAddress(host) &&
+         !("." + host).ends_with(".localhost") && std::ranges::all_of(host, absl::ascii_isascii);
+}
 
 // The state of libcurl's callbacks.
 struct Exchange {
@@ -69,7 +96,31 @@ struct Exchange {
     return CURL_PREREQFUNC_OK;
   }
 
+  // Stops libcurl's first look-up, which would count towards the time for connecting.
+  static int OnLookUp(void*, void*, void* self) {
+    return std::exchange(static_cast<Exchange*>(self)->needs_address, true) ? 0 : 1;
+  }
+
+  std::chrono::milliseconds TimeLeft() const {
+    const std::chrono::milliseconds limit =
+        call.timeout.count() > 0 ? call.timeout : names::kLongestWait;
+    return std::chrono::ceil<std::chrono::milliseconds>(began + limit -
+                                                        std::chrono::steady_clock::now());
+  }
+
+  absl::StatusOr<names::Addresses> AwaitAddresses(const std::string& host) const {
+    const names::LookUp look_up(host, std::min(names::kPatienceForOthers, TimeLeft() / 4));
+    while (!look_up.Wait(std::min(kLookUpSlice, TimeLeft()))) {
+      if (TimeLeft().count() <= 0 || (call.abandoned && call.abandoned())) break;
+    }
+    return look_up.Result();
+  }
+
   const HttpCall& call;
+  const std::chrono::steady_clock::time_point began = std::chrono::steady_clock::now();
+  bool needs_address = false;
+  CurlList addresses = {nullptr, curl_slist_free_all};
+  std::string doubt = {};  // About these addresses.
   HttpAnswer answer = {};
   bool connected = false;
   bool too_large = false;
@@ -83,8 +134,7 @@ class CurlPool {
   absl::StatusOr<HttpAnswer> Send(const HttpCall& call) {
     CurlHandle handle = Take();
     if (handle == nullptr) return absl::FailedPreconditionError("libcurl does not start");
-    std::unique_ptr<curl_slist, decltype(&curl_slist_free_all)> headers(
-        curl_slist_append(nullptr, "Content-Type:"), curl_slist_free_all);
+    CurlList headers(curl_slist_append(nullptr, "Content-Type:"), curl_slist_free_all);
     // Before a large body libcurl would wait for a permission that many servers never send.
     if (call.method == "POST") curl_slist_append(headers.get(), "Expect:");
     for (const auto& [name, value] : call.headers) {
@@ -94,15 +144,14 @@ class CurlPool {
     SetConnection(handle.get());
     SetExchange(handle.get(), exchange);
     curl_easy_setopt(handle.get(), CURLOPT_HTTPHEADER, headers.get());
-    const CURLcode result = curl_easy_perform(handle.get());
+    absl::Status outcome = Perform(handle.get(), exchange);
     CurlLong status = 0;
     curl_easy_getinfo(handle.get(), CURLINFO_RESPONSE_CODE, &status);
     exchange.answer.status = static_cast<int>(status);
     curl_easy_reset(handle.get());
-    if (result != CURLE_OK) {
-      absl::Status failure = FailureOf(result, exchange);
-      if (!exchange.connected) failure.SetPayload(kNotSent, absl::Cord());
-      return failure;
+    if (!outcome.ok()) {
+      if (!exchange.connected) outcome.SetPayload(kNotSent, absl::Cord());
+      return outcome;
     }
     const std::lock_guard lock(mutex_);
     if (!call.only_connects && idle_.size() < options_.idle_connections_limit)
@@ -111,6 +160,41 @@ class CurlPool {
   }
 
  private:
+  // Only libcurl knows whether the call needs a new connection, and whether that goes to the proxy.
+  absl::Status Perform(CURL* handle, Exchange& exchange) const {
+    const bool has_proxy = !options_.proxy.empty();
+    if (has_proxy || NeedsLookUp(PartOfUrl(exchange.call.origin, CURLUPART_HOST))) {
+      curl_easy_setopt(handle, CURLOPT_RESOLVER_START_FUNCTION, &Exchange::OnLookUp);
+      curl_easy_setopt(handle, CURLOPT_RESOLVER_START_DATA, &exchange);
+    }
+    CURLcode result = curl_easy_perform(handle);
+    if (result != CURLE_OK && exchange.needs_address) {
+      const bool of_proxy = has_proxy && result != CURLE_COULDNT_RESOLVE_HOST;
+      if (absl::Status set = SetAddresses(handle, exchange, of_proxy); !set.ok()) return set;
+      result = curl_easy_perform(handle);
+    }
+    return result == CURLE_OK ? absl::OkStatus() : FailureOf(result, exchange);
+  }
+
+  absl::Status SetAddresses(CURL* handle, Exchange& exchange, bool of_proxy) const {
+    const std::string& url = of_proxy ? options_.proxy : exchange.call.origin;
+    const std::string host = PartOfUrl(url, CURLUPART_HOST);
+    if (!NeedsLookUp(host)) return absl::OkStatus();
+    const absl::StatusOr<names::Addresses> found = exchange.AwaitAddresses(host);
+    if (!found.ok()) return found.status();
+    exchange.doubt = found->doubt;
+    // With the plus, the entry expires like libcurl's own.
+    const std::string entry =
+        absl::StrCat("+", host, ":", PortOfUrl(url, of_proxy), ":", absl::StrJoin(found->ips, ","));
+    exchange.addresses.reset(curl_slist_append(nullptr, entry.c_str()));
+    curl_easy_setopt(handle, CURLOPT_RESOLVE, exchange.addresses.get());
+    if (exchange.call.timeout.count() > 0) {
+      curl_easy_setopt(handle, CURLOPT_TIMEOUT_MS,
+                       std::max<CurlLong>(1, exchange.TimeLeft().count()));
+    }
+    return absl::OkStatus();
+  }
+
   CurlHandle Take() {
     static const CURLcode started = curl_global_init(CURL_GLOBAL_DEFAULT);
     const std::lock_guard lock(mutex_);
@@ -181,7 +265,8 @@ class CurlPool {
         exchange.call.timeout.count() > 0)
       return absl::DeadlineExceededError(why);
     const bool lasting = result == CURLE_URL_MALFORMAT;
-    return lasting ? absl::FailedPreconditionError(why) : absl::UnavailableError(why);
+    return lasting ? absl::FailedPreconditionError(why)
+                   : absl::UnavailableError(why + exchange.doubt);
   }
 
   const TransportOptions options_;

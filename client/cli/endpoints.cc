@@ -13,7 +13,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/cli/context.h"
+#include "client/names/look_up.h"
 #include "partition/model/text_list.h"
+#include "partition/protocol/host_port.h"
 
 namespace fastpath::client::cli {
 namespace {
@@ -24,8 +26,22 @@ constexpr std::chrono::milliseconds kOtherAnswers(300);  // After the first.
 // A client tries a closed port again until its deadline. So a second request with this short
 // deadline finds the nodes that are down.
 constexpr std::chrono::milliseconds kClosedPort(20);
+constexpr std::chrono::milliseconds kNameTurn(10);
 
 using MapsByEndpoint = std::map<std::string, Result<api::Map>>;
+
+// A command knows no last addresses, so the first look-up gets a time of its own.
+void AwaitAnyName(const std::vector<std::string>& endpoints, std::chrono::milliseconds limit) {
+  std::vector<names::LookUp> look_ups;
+  for (const std::string& endpoint : endpoints) {
+    if (HasHostAndPort(endpoint))
+      look_ups.emplace_back(CutHostPort(endpoint)->host, names::kPatienceForNodes);
+  }
+  const auto until = std::chrono::steady_clock::now() + limit;
+  for (size_t turn = 0; !look_ups.empty() && std::chrono::steady_clock::now() < until; ++turn) {
+    if (look_ups[turn % look_ups.size()].Wait(kNameTurn)) return;
+  }
+}
 
 // Leaves out the endpoints that stay silent.
 MapsByEndpoint AskEachEndpoint(const std::vector<std::string>& endpoints, Options options) {
@@ -83,8 +99,9 @@ absl::StatusOr<std::vector<std::string>> EndpointsOfOneCluster(const Options& op
   std::vector<std::string> endpoints = model::SplitList(options.endpoints);
   std::sort(endpoints.begin(), endpoints.end());
   endpoints.erase(std::unique(endpoints.begin(), endpoints.end()), endpoints.end());
-  if (endpoints.size() < 2) return options.endpoints;
   endpoints.resize(std::min(endpoints.size(), kComparedEndpoints));
+  AwaitAnyName(endpoints, options.deadline);
+  if (endpoints.size() < 2) return options.endpoints;
   const MapsByEndpoint maps = AskEachEndpoint(endpoints, options);
   std::map<std::string, std::vector<std::string>> clusters;
   for (const auto& [endpoint, map] : maps) {

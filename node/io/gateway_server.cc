@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "client/internal/io/connect.h"
 #include "node/io/gateway_thread.h"
 #include "node/io/resources.h"
 #include "node/io/tls_gate.h"
@@ -164,12 +165,9 @@ GatewayServer::~GatewayServer() {
 }
 
 absl::StatusOr<std::string> GatewayServer::Listen(const std::string& address) {
-  const auto parts = SplitHostPort(address);
-  if (!parts) return absl::InvalidArgumentError(absl::StrCat(address, " is not host:port"));
-  asio::error_code error;
-  const auto found = tcp::resolver(core_->accepting.io())
-                         .resolve(parts->host, parts->port, tcp::resolver::numeric_service, error);
-  if (!error) error = core_->named.Open(found.begin()->endpoint());
+  const absl::StatusOr<tcp::endpoint> endpoint = client::internal::EndpointToListenOn(address);
+  if (!endpoint.ok()) return endpoint.status();
+  asio::error_code error = core_->named.Open(*endpoint);
   if (error) {
     return absl::UnavailableError(
         absl::StrCat("cannot listen on ", address, ": ", error.message()));

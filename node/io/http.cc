@@ -14,6 +14,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "client/internal/io/connect.h"
 #include "node/gateway/console/console.h"
 #include "node/io/resources.h"
 #include "node/io/tls_gate.h"
@@ -302,15 +303,11 @@ absl::StatusOr<std::string> HttpServer::Listen(const std::string& address) {
 void HttpServer::Accept() { core_->Accept(); }
 
 absl::StatusOr<std::string> HttpServer::Bind(const std::string& address) {
-  const auto parts = SplitHostPort(address);
-  if (!parts) return absl::InvalidArgumentError(absl::StrCat(address, " is not host:port"));
+  const absl::StatusOr<tcp::endpoint> found = client::internal::EndpointToListenOn(address);
+  if (!found.ok()) return found.status();
+  const tcp::endpoint& endpoint = *found;
   asio::error_code error;
-  tcp::resolver resolver(core_->acceptor.get_executor());
-  const auto found =
-      resolver.resolve(parts->host, parts->port, tcp::resolver::numeric_service, error);
-  tcp::endpoint endpoint;
-  if (!error) endpoint = found.begin()->endpoint();
-  if (!error) core_->acceptor.open(endpoint.protocol(), error);
+  core_->acceptor.open(endpoint.protocol(), error);
   if (!error) core_->acceptor.set_option(tcp::acceptor::reuse_address(true), error);
   if (!error) core_->acceptor.bind(endpoint, error);
   if (!error) core_->acceptor.listen(kHttpBacklog, error);

@@ -23,17 +23,6 @@ absl::Status NetworkError(const std::string& what, const asio::error_code& error
   return absl::UnavailableError(absl::StrCat(what, ": ", error.message()));
 }
 
-absl::StatusOr<tcp::endpoint> ResolveNow(asio::io_context& context, const std::string& address) {
-  const auto parts = SplitHostPort(address);
-  if (!parts) return absl::InvalidArgumentError(absl::StrCat(address, " is not host:port"));
-  asio::error_code error;
-  tcp::resolver resolver(context);
-  const auto found =
-      resolver.resolve(parts->host, parts->port, tcp::resolver::numeric_service, error);
-  if (error) return NetworkError(address, error);
-  return found.begin()->endpoint();
-}
-
 }  // namespace
 
 struct TcpNetwork::Shared {
@@ -102,7 +91,7 @@ TcpNetwork::~TcpNetwork() {
 }
 
 absl::StatusOr<std::string> TcpNetwork::Listen(const std::string& address, OnAccept on_accept) {
-  auto endpoint = ResolveNow(shared_->executor->context(), address);
+  auto endpoint = client::internal::EndpointToListenOn(address);
   if (!endpoint.ok()) return endpoint.status();
   auto listener = std::make_shared<Listener>(shared_, std::move(on_accept));
   asio::error_code error;
@@ -113,6 +102,9 @@ absl::StatusOr<std::string> TcpNetwork::Listen(const std::string& address, OnAcc
   if (!error) acceptor.listen(kBacklog, error);
   if (error) return NetworkError(absl::StrCat("cannot listen on ", address), error);
   const uint16_t port = acceptor.local_endpoint(error).port();
+  const std::string& advertised = shared_->options.advertised;
+  client::internal::NoteOwnListener(advertised.empty() ? WithPort(address, port) : advertised,
+                                    {endpoint->address(), port});
   listeners_.push_back(listener);
   listener->Accept();
   return WithPort(address, port);
@@ -123,8 +115,7 @@ namespace {
 // One attempt: resolve, connect, secure, give up after the timeout.
 struct Attempt : std::enable_shared_from_this<Attempt> {
   explicit Attempt(asio::io_context& context)
-      : resolver(context),
-        connector(std::make_shared<client::internal::Connector>(context)),
+      : connector(std::make_shared<client::internal::Connector>(context)),
         socket(context),
         timeout(context) {}
 
@@ -134,22 +125,8 @@ struct Attempt : std::enable_shared_from_this<Attempt> {
     timeout.async_wait([self = shared_from_this()](const asio::error_code& error) {
       if (!error) self->Finish(asio::error::timed_out);
     });
-    asio::error_code not_numeric;
-    const auto ip = asio::ip::make_address(target.host, not_numeric);
-    if (!not_numeric) {
-      return Connect({tcp::endpoint(ip, static_cast<uint16_t>(std::stoi(target.port)))});
-    }
-    resolver.async_resolve(
-        target.host, target.port,
-        [self = shared_from_this()](const asio::error_code& error, tcp::resolver::results_type r) {
-          if (error || r.empty()) return self->Finish(error ? error : asio::error::host_not_found);
-          if (self->done) self->Connect(std::vector<tcp::endpoint>(r.begin(), r.end()));
-        });
-  }
-
-  // The timer's handler keeps this object alive meanwhile.
-  void Connect(std::vector<tcp::endpoint> addresses) {
-    connector->Start(std::move(addresses), [this](const asio::error_code& error, tcp::socket made) {
+    // The timer's handler keeps this object alive meanwhile.
+    connector->Start(target, /*turn=*/0, [this](const asio::error_code& error, tcp::socket made) {
       socket.tcp() = std::move(made);
       Connected(error);
     });
@@ -166,19 +143,18 @@ struct Attempt : std::enable_shared_from_this<Attempt> {
     if (!done) return;
     auto callback = std::exchange(done, nullptr);
     timeout.cancel();
-    resolver.cancel();
     connector->Cancel();
-    if (error) socket.Close();
-    callback(error, socket);
+    if (!error) return callback(std::move(socket));
+    socket.Close();
+    callback(absl::UnavailableError(connector->Explain(socket.Explain(error))));
   }
 
-  tcp::resolver resolver;
   std::shared_ptr<client::internal::Connector> connector;
   Socket socket;
   std::shared_ptr<client::internal::TlsContext> tls;
   std::string host;
   asio::steady_timer timeout;
-  std::function<void(const asio::error_code&, Socket&)> done;
+  std::function<void(absl::StatusOr<Socket>)> done;
 };
 
 }  // namespace
@@ -194,14 +170,14 @@ void TcpNetwork::Connect(const std::string& address,
   }
   auto attempt = std::make_shared<Attempt>(shared_->executor->context());
   attempt->tls = shared_->options.tls.dialling;
-  attempt->done = [shared = shared_, address, done = std::move(done)](const asio::error_code& error,
-                                                                      Socket& socket) {
-    if (error) {
+  attempt->done = [shared = shared_, address,
+                   done = std::move(done)](absl::StatusOr<Socket> socket) {
+    if (!socket.ok()) {
       return done(absl::UnavailableError(
-          absl::StrCat("cannot connect to ", address, ": ", socket.Explain(error))));
+          absl::StrCat("cannot connect to ", address, ": ", socket.status().message())));
     }
     done(std::unique_ptr<Connection>(std::make_unique<TcpConnection>(
-        shared->connections, std::move(socket), "", shared->options.preface,
+        shared->connections, *std::move(socket), "", shared->options.preface,
         shared->options.frame_limit_bytes, false)));
   };
   attempt->Start(*target);

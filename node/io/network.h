@@ -32,6 +32,7 @@ class TcpNetwork final : public Network {
     size_t unsent_limit_bytes = SIZE_MAX;
     size_t partial_limit_bytes = SIZE_MAX;
     PortTls tls;
+    std::string advertised;  // The listener's address for others, if that differs.
   };
   TcpNetwork(AsioExecutor* executor, Options options);
   ~TcpNetwork() override;

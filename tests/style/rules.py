@@ -48,7 +48,8 @@ LIBRARIES = {
     "instructions": ("nmmintrin.h", "immintrin.h"),
 }
 
-_BELOW_HYBRID = ("client/hybrid/workers", "client", "client/primitives", "client/streams", "client/monitoring", "client/rollout", "pure")
+_BELOW_HYBRID = ("client/hybrid/workers", "client", "client/primitives", "client/streams", "client/monitoring", "client/rollout",
+                 "client/names", "pure")
 
 # A room is a folder; a file belongs to the room with the longest path that fits. Each room may include
 # itself, the standard library, and these rooms and libraries.
@@ -69,7 +70,8 @@ ROOMS = {
                         "raft", "client/process"),
                  libraries=("absl", "protobuf", "toml", "spdlog", "cli11", "posix")),
     "client/internal/io/tls": dict(rooms=("client",), libraries=("absl", "openssl", "posix")),
-    "client/internal/io": dict(rooms=("client", "client/internal", "client/internal/io/tls", "pure"),
+    "client/names": dict(rooms=("client", "client/internal/io"), libraries=("absl", "posix")),
+    "client/internal/io": dict(rooms=("client", "client/internal", "client/internal/io/tls", "client/names", "pure"),
                                libraries=("absl", "protobuf", "asio", "posix")),
     "client/internal": dict(rooms=("client", "client/internal/io", "pure"),
                             libraries=("absl", "protobuf")),
@@ -78,7 +80,7 @@ ROOMS = {
                            libraries=("absl", "protobuf")),
     "client/example": dict(rooms=(), libraries=("fastpath",)),
     "client/formats": dict(rooms=("pure",), libraries=("absl", "protobuf", "simdjson", "zlib", "posix")),
-    "client/aws": dict(rooms=("client/formats", "pure"), libraries=("absl", "curl", "expat", "posix")),
+    "client/aws": dict(rooms=("client/formats", "client/names", "pure"), libraries=("absl", "curl", "expat", "posix")),
     "client/rollout": dict(rooms=(), libraries=()),
     "client/mirror": dict(rooms=("client/aws", "client/formats", "client/rollout", "pure"), libraries=("absl", "posix")),
     "client/monitoring": dict(rooms=("pure",), libraries=("absl", "asio", "beast", "prometheus")),
@@ -86,7 +88,7 @@ ROOMS = {
                           libraries=("absl", "protobuf", "openssl", "zlib", "posix")),
     "client/cli": dict(rooms=("client", "client/primitives", "client/streams", "client/backup", "client/formats",
                               "client/aws", "client/mirror", "client/monitoring", "client/triggers", "client/usage", "pure",
-                              "client/process", "client/rollout"),
+                              "client/process", "client/rollout", "client/names"),
                        libraries=("absl", "protobuf", "cli11", "posix")),
     "client/triggers": dict(rooms=("client", "client/primitives", "client/streams", "client/backup", "client/formats",
                                    "client/aws", "client/monitoring", "client/rollout", "pure"),

@@ -6,13 +6,16 @@
 #include <mutex>
 #include <optional>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "client/names/look_up.h"
 #include "partition/protocol/broken_links.h"
 #include "partition/protocol/successors.h"
 
 namespace fastpath::client::cli {
+namespace {
 
-Result<ClusterView> Look(Client& client, std::chrono::milliseconds patience) {
+Result<ClusterView> LookOnce(Client& client, std::chrono::milliseconds patience) {
   Result<api::Map> map = client.ClusterMap().Wait();
   if (!map.ok()) return map.failure();
   ClusterView view{.map = *map};
@@ -40,6 +43,22 @@ Result<ClusterView> Look(Client& client, std::chrono::milliseconds patience) {
   if (denied) return *denied;
   partition::KeepLinksBetweenAnsweringNodes(view.map, view.nodes);
   return view;
+}
+
+}  // namespace
+
+// A node is not reported as down only because the first look-up of its name is slow.
+Result<ClusterView> Look(Client& client, std::chrono::milliseconds patience) {
+  const auto until = std::chrono::steady_clock::now() + names::kLongestWait;
+  const auto awaits_name = [](const auto& entry) {
+    return absl::StrContains(entry.second, names::kNoAnswerYet);
+  };
+  while (true) {
+    Result<ClusterView> view = LookOnce(client, patience);
+    if (!view.ok() || std::ranges::none_of(view->unreachable, awaits_name) ||
+        std::chrono::steady_clock::now() >= until)
+      return view;
+  }
 }
 
 void PrintUnreachable(const ClusterView& view) {

@@ -15,6 +15,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "client/fork.h"
+#include "client/names/look_up.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -92,6 +93,47 @@ std::vector<std::string> ListAt(const Settings& settings, const char* keyword) {
   return absl::StrSplit(found->second, ',');
 }
 
+// False if the user gives addresses, or if lists from elsewhere must keep matching the hosts.
+bool MayAddAddresses(const Settings& settings) {
+  const size_t hosts = ListAt(settings, "host").size(), ports = ListAt(settings, "port").size();
+  const bool fitting_ports =
+      ports == 0 ? hosts == 1 || std::getenv("PGPORT") == nullptr : ports == 1 || ports == hosts;
+  return hosts > 0 && fitting_ports && !settings.contains("hostaddr") &&
+         !settings.contains("service") && std::getenv("PGHOSTADDR") == nullptr &&
+         std::getenv("PGSERVICE") == nullptr;
+}
+
+// Repeats each named host for each of its addresses. libpq looks up the hosts that have none yet,
+// outside its connect_timeout, and names the cause if that fails.
+Settings WithAddresses(Settings settings) {
+  namespace names = client::names;
+  if (!MayAddAddresses(settings)) return settings;
+  const std::vector<std::string> hosts = ListAt(settings, "host"), ports = ListAt(settings, "port");
+  std::map<size_t, names::LookUp> look_ups;
+  for (size_t i = 0; i < hosts.size(); ++i) {
+    const bool is_socket = hosts[i].empty() || hosts[i][0] == '/' || hosts[i][0] == '@';
+    if (!is_socket && !names::IsIpAddress(hosts[i]))
+      look_ups.try_emplace(i, hosts[i], names::kPatienceForOthers);
+  }
+  if (look_ups.empty()) return settings;
+  const auto until = names::LookUp::Clock::now() + names::kPatienceForOthers;
+  std::map<std::string, std::vector<std::string>> lists;
+  for (size_t i = 0; i < hosts.size(); ++i) {
+    names::Addresses found{.ips = {""}};
+    if (look_ups.contains(i)) {
+      look_ups.at(i).Wait(until - names::LookUp::Clock::now());
+      found = look_ups.at(i).Result().value_or(found);
+    }
+    for (const std::string& ip : found.ips) {
+      lists["host"].push_back(hosts[i]);
+      lists["hostaddr"].push_back(ip);
+      if (ports.size() > 1) lists["port"].push_back(ports[i]);
+    }
+  }
+  for (const auto& [keyword, list] : lists) settings[keyword] = absl::StrJoin(list, ",");
+  return settings;
+}
+
 // For each list of hosts, the place of the one that served last.
 class LastHosts {
  public:
@@ -160,7 +202,9 @@ Settings SettingsLike(pg_conn* connection) {
   return settings;
 }
 
-pg_conn* ConnectNow(const Settings& settings) { return CallWith(settings, PQconnectdbParams); }
+pg_conn* ConnectNow(const Settings& settings) {
+  return CallWith(WithAddresses(settings), PQconnectdbParams);
+}
 
 pg_conn* BeginToConnect(const Settings& settings) {
   return CallWith(settings, PQconnectStartParams);

@@ -15,6 +15,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/fork.h"
 #include "client/monitoring/http_io.h"
+#include "client/names/look_up.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -82,16 +83,26 @@ absl::StatusOr<HttpAnswer> GetFromFirstEndpoint(const std::string& address,
                                                 std::chrono::steady_clock::time_point until) {
   // Nothing runs this context. All calls share it, because each context takes three descriptors.
   auto& context = client::internal::OnePerProcess<asio::io_context>();
-  absl::Status problem = absl::UnavailableError("there is no such host and port: write host:port");
-  for (const auto& found : monitoring::ResolveHostPort(context, address)) {
+  if (!HasHostAndPort(address))
+    return absl::UnavailableError("there is no such host and port: write host:port");
+  const HostPort parts = *CutHostPort(address);
+  const auto left = until - std::chrono::steady_clock::now();
+  const client::names::LookUp look_up(
+      parts.host, std::min<std::chrono::nanoseconds>(client::names::kPatienceForOthers, left / 4));
+  look_up.Wait(left);
+  const absl::StatusOr<client::names::Addresses> found = look_up.Result();
+  if (!found.ok()) return found.status();
+  absl::Status problem;
+  for (const std::string& ip : found->ips) {
     HttpSocket socket{asio::ip::tcp::socket(context)};
     socket.expires_at(std::min(until, std::chrono::steady_clock::now() + kConnectTimeout));
-    problem = ConnectHttpSocket(socket, found.endpoint());
+    problem = ConnectHttpSocket(
+        socket, {asio::ip::make_address(ip), static_cast<uint16_t>(std::stoi(parts.port))});
     if (!problem.ok()) continue;
     socket.expires_at(until);
     return ExchangeHttp(socket, address, target);
   }
-  return problem;
+  return absl::UnavailableError(absl::StrCat(problem.message(), found->doubt));
 }
 
 }  // namespace

@@ -72,7 +72,7 @@ class TcpDialer : public Dialer {
   std::shared_ptr<TlsContext> tls_;
   std::shared_ptr<Outbox> outbox_;
   std::map<std::string, std::string> advertised_hosts_;  // By the address to dial.
-  std::map<std::string, size_t> dials_;  // Counts them for each address with a name.
+  std::map<std::string, size_t> dials_;                  // Counts them for each address.
 };
 
 }  // namespace fastpath::client::internal

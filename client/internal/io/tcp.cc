@@ -1,13 +1,10 @@
 #include <netinet/tcp.h>
 
-#include <algorithm>
 #include <chrono>
 #include <utility>
 #include <vector>
 
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "client/internal/io/blocked_signals.h"
 #include "client/internal/io/connect.h"
 #include "client/internal/io/ports.h"
 #include "client/internal/io/socket.h"
@@ -183,8 +180,7 @@ class TcpChannel : public Channel {
 // An attempt to connect, kept alive by its handlers.
 struct Dialing : std::enable_shared_from_this<Dialing> {
   explicit Dialing(asio::io_context& io)
-      : resolver(io), connector(std::make_shared<Connector>(io)), socket(io), timeout(io) {}
-  tcp::resolver resolver;
+      : connector(std::make_shared<Connector>(io)), socket(io), timeout(io) {}
   std::shared_ptr<Connector> connector;
   Socket socket;
   asio::steady_timer timeout;
@@ -201,9 +197,9 @@ struct Dialing : std::enable_shared_from_this<Dialing> {
   }
 
   // The timer's handler keeps this object alive meanwhile.
-  void Connect(std::vector<tcp::endpoint> addresses) {
+  void Connect(const HostPort& target, size_t turn) {
     LimitTime();
-    connector->Start(std::move(addresses), [this](const asio::error_code& error, tcp::socket made) {
+    connector->Start(target, turn, [this](const asio::error_code& error, tcp::socket made) {
       socket.tcp() = std::move(made);
       Connected(error);
     });
@@ -224,7 +220,7 @@ struct Dialing : std::enable_shared_from_this<Dialing> {
     timeout.cancel();
     connector->Cancel();
     if (error) {
-      const std::string why = socket.Explain(error);
+      const std::string why = connector->Explain(socket.Explain(error));
       socket.Close();
       ended(absl::UnavailableError(why));
       return;
@@ -274,31 +270,12 @@ void TcpDialer::Dial(const std::string& address,
     });
     return;
   }
-  const std::string& host = parts->host;
-  const std::string& port = parts->port;
   dialing->tls = tls_;
   dialing->outbox = outbox_;
-  dialing->host = advertised_hosts_.contains(address) ? advertised_hosts_[address] : host;
-  // asio resolves names one at a time, so an IP address must not wait behind a name that hangs.
-  asio::error_code no_ip;
-  const auto ip = asio::ip::make_address(host, no_ip);
-  uint32_t number = 0;
-  if (!no_ip && absl::SimpleAtoi(port, &number) && number <= UINT16_MAX) {
-    return dialing->Connect({tcp::endpoint(ip, static_cast<uint16_t>(number))});
-  }
+  dialing->host = advertised_hosts_.contains(address) ? advertised_hosts_[address] : parts->host;
   // Each dial begins with another address, since a frozen or foreign node accepts connections too.
   if (dials_.size() >= kCountedNamesLimit) dials_.clear();
-  const size_t turn = dials_[address]++;
-  const BlockedSignals blocked;  // The resolver starts a thread.
-  dialing->resolver.async_resolve(
-      host, port,
-      [dialing, turn](const asio::error_code& error, const tcp::resolver::results_type& found) {
-        if (error || found.empty())
-          return dialing->End(error ? error : asio::error::host_not_found);
-        std::vector<tcp::endpoint> all(found.begin(), found.end());
-        std::ranges::rotate(all, all.begin() + static_cast<ptrdiff_t>(turn % all.size()));
-        dialing->Connect(std::move(all));
-      });
+  dialing->Connect(*parts, dials_[address]++);
 }
 
 }  // namespace fastpath::client::internal
