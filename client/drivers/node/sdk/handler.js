@@ -5,6 +5,7 @@
 const http = require('node:http');
 const https = require('node:https');
 const net = require('node:net');
+const { Name } = require('../wire/names');
 const { isWrapped } = require('./hooks');
 
 /** @import { Endpoint } from './rehearsal' */
@@ -14,6 +15,7 @@ const { isWrapped } = require('./hooks');
  * @property {boolean} secure
  * @property {net.TcpNetConnectOpts} socketOptions They include those of TLS.
  * @property {{session?: Buffer}} [resumption] The last session of TLS, unless the agent keeps none.
+ * @property {Name} name It looks the host up, unless the agent has a `lookup`.
  * @property {number} maxConnections
  * @property {number} connectMs
  * @property {number} silenceMs
@@ -86,13 +88,16 @@ async function networkOf(handler, { secure, hostname, port }) {
   if (unknown) throw new Error(`its requestHandler has the unknown setting ${unknown}`);
   const agent = await agentOf(settings, secure);
   const servername = net.isIP(hostname) ? '' : hostname;
+  const timeouts = timeoutsOf(settings);
+  const name = new Name([timeouts.connectMs, timeouts.silenceMs, timeouts.requestMs]);
   return {
     secure,
-    socketOptions: { host: hostname, port, servername, keepAliveInitialDelay: agent.keepAliveMsecs, ...agent.options },
+    name,
+    socketOptions: { host: hostname, port, servername, lookup: name.lookup, keepAliveInitialDelay: agent.keepAliveMsecs, ...agent.options },
     resumption: agent.maxCachedSessions ? {} : undefined,
     maxConnections: Math.min(agent.maxSockets, agent.maxTotalSockets),
     sockets: socketsOf(handler),
-    ...timeoutsOf(settings),
+    ...timeouts,
   };
 }
 

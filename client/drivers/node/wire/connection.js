@@ -34,13 +34,13 @@ class Connection {
   #owner;
 
   /** @param {Network} network @param {{freed(connection: Connection): void, closed(connection: Connection): void}} owner */
-  constructor({ secure, socketOptions, silenceMs, sockets, resumption }, owner) {
+  constructor({ secure, name, socketOptions, silenceMs, sockets, resumption }, owner) {
     const options = { ...socketOptions, onread: { buffer, callback: (/** @type {number} */ count) => this.#read(count) } };
     const socket = secure ? connectTls(options, resumption) : net.connect(options);
     this.#socket = socket;
     this.#owner = owner;
     sockets.add(socket);
-    socket.setTimeout(silenceMs, () => this.close(timedOut(`the socket timed out after ${silenceMs} ms of inactivity`)));
+    socket.setTimeout(silenceMs, () => this.close(timedOut(`the socket timed out after ${silenceMs} ms of inactivity${name.cause}`)));
     socket.once(secure ? 'secureConnect' : 'connect', () => {
       socket.setNoDelay(true).setKeepAlive(true, socketOptions.keepAliveInitialDelay);
       this.#connected = true;

@@ -27,7 +27,7 @@ class Try {
   #requestTimer;
 
   /** As in the SDK, the timeouts include the wait for a connection. @param {Call} call @param {Signer} signer @param {Network} network */
-  constructor(call, signer, { connectMs, requestMs, warnOfSlowRequest }) {
+  constructor(call, signer, { name, connectMs, requestMs, warnOfSlowRequest }) {
     this.call = call;
     this.number = call.tries;
     this.signer = signer;
@@ -37,11 +37,13 @@ class Try {
       this.#reject = reject;
     });
     if (connectMs) {
-      this.#connectTimer = setTimeout(() => this.abandon(timedOut(`no connection within the connectionTimeout of ${connectMs} ms`)), connectMs);
+      this.#connectTimer = setTimeout(() => {
+        this.abandon(timedOut(`no connection within the connectionTimeout of ${connectMs} ms${name.cause}`));
+      }, connectMs);
     }
     if (requestMs) {
       this.#requestTimer = setTimeout(() => {
-        const message = `a request has exceeded the configured ${requestMs} ms requestTimeout`;
+        const message = `a request has exceeded the configured ${requestMs} ms requestTimeout${name.cause}`;
         if (warnOfSlowRequest) warnOfSlowRequest(message);
         else this.abandon(timedOut(message, { code: 'ETIMEDOUT' }));
       }, requestMs);

@@ -3,6 +3,7 @@
 Only this file and _hooks.py know botocore's private names. The constructor tries them all, so a change shows before any call.
 """
 
+import contextlib
 import os
 import socket
 import ssl
@@ -15,6 +16,7 @@ import botocore.awsrequest  # type: ignore
 import botocore.exceptions  # type: ignore
 import urllib3  # type: ignore
 
+from ._names import Name
 from ._signing import Credentials
 
 Json = dict[str, Any]
@@ -53,7 +55,10 @@ class Sdk:
         self._in_lambda = "AWS_LAMBDA_FUNCTION_NAME" in os.environ
         self._check_settings(url)
         utc_now()
-        self._new_connection()
+        self._name = Name()
+        connection = self._new_connection()
+        if not connection._dns_host or not callable(connection._new_conn):
+            raise TypeError("sockets are opened differently")
         _, parsed = self.parse("GetItem", 400, {}, b'{"__type":"a#ResourceNotFoundException"}')
         if not isinstance(self.service_error("GetItem", parsed), client.exceptions.ResourceNotFoundException):
             raise TypeError("errors are parsed differently")
@@ -96,9 +101,24 @@ class Sdk:
         session._setup_ssl_cert(pool, self.url, session._verify)
         return pool._new_conn()
 
+    def _open_socket(self) -> Any:
+        """This uses a second connection, because urllib3 derives the name for TLS from the host that it dials."""
+        plain = self._new_connection()
+        try:
+            *others, last = self._name.addresses(plain._dns_host.strip("[]"), urllib3.util.connection.allowed_gai_family())
+        except (OSError, UnicodeError) as error:
+            raise urllib3.exceptions.NewConnectionError(plain, f"cannot look up {plain.host}: {error}") from error
+        for address in others:
+            plain._dns_host = address
+            with contextlib.suppress(*NETWORK_ERRORS):
+                return plain._new_conn()
+        plain._dns_host = last
+        return plain._new_conn()
+
     def connect(self) -> socket.socket:
         """The SDK opens the socket, so its timeout, authorities, certificate and check of the host's name all apply."""
         connection = self._new_connection()
+        connection._new_conn = self._open_socket
         try:
             connection.connect()
             opened: socket.socket = connection.sock

@@ -162,6 +162,33 @@ class Connections(DriverTest):
             ours, theirs = (outcome(get, make(server, **config)) for make in (fast, sdk))
             self.assertEqual((ours[0], ours), (error, theirs))
 
+    def test_the_last_address_serves_while_the_name_server_fails_or_is_silent(self):
+        def look_up(host, *rest):
+            if host == "gateway.test":
+                answers.wait()
+                if failure:
+                    raise socket.gaierror(failure, "no address")
+            return real("127.0.0.1", *rest)
+
+        def call():
+            self.server.script(answer(Connection="close"))
+            return get(db)
+
+        def is_refused():
+            return isinstance(ended := outcome(call), tuple) and ended[0] is exceptions.EndpointConnectionError
+
+        real, answers = socket.getaddrinfo, threading.Event()
+        self.enterContext(mock.patch("socket.getaddrinfo", look_up))
+        db = fast(types.SimpleNamespace(url=self.server.url.replace("127.0.0.1", "gateway.test"), key=self.server.key))
+        answers.set()
+        for failure in (None, socket.EAI_AGAIN):
+            call()
+        answers.clear()
+        call()
+        failure = socket.EAI_NONAME
+        answers.set()
+        eventually("a name that is gone has no last address", is_refused)
+
     def test_only_a_sound_and_young_connection_is_used_again(self):
         def reuses():
             get(db)
