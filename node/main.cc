@@ -398,6 +398,7 @@ class Process {
       executor_.Post(
           [this, key] { node_->repeated_ids().Note(key, !config_.gateway.repeated_ids.empty()); });
     };
+    if (trial_ == nullptr) node_->health().AwaitGateway();
     options.probed = [this](const std::map<uint32_t, Micros>& silent_us) {
       executor_.Post([this, silent_us] { node_->health().Probed(silent_us); });
     };
@@ -557,7 +558,8 @@ class Process {
                        .connection_limit = config_.node.limits.connections + kToBeRefused,
                        .unsent_limit_bytes = config_.node.limits.reply_bytes,
                        .partial_limit_bytes = config_.node.limits.partial_bytes,
-                       .tls = tls_.ForClients()}};
+                       .tls = tls_.ForClients(),
+                       .advertised = config_.node.client_advertise}};
   TcpNetwork peers_{&executor_,
                     {.preface = std::string(kPeerPreface),
                      .frame_limit_bytes = kPeerFrameLimitBytes,

@@ -325,15 +325,20 @@ void Core::StampSession(Op& op, Micros now) {
 }
 
 std::map<uint32_t, Micros> Core::Probe(Micros period) {
-  std::map<std::string, int> unanswered;  // A replaced node and its successor have one address.
+  std::map<std::string, Micros> by_address;  // A replaced node and its successor have one address.
   std::map<uint32_t, Micros> silent;
   if (stopped_) return silent;
+  const auto silence = [this, period](Link& link) {
+    if (period == 0 && link.generation == 0) links_.Dial(link);
+    const Micros counted = period == 0 ? 0 : links_.Probe(link) * period;
+    return std::max<Micros>(counted, link.ever_opened ? 0 : 1);
+  };
   // Without a map the core reaches no node at all. The id 0 stands for that.
-  if (!routing_.known()) return {{0, links_.Probe(links_.At(options_.endpoints.front())) * period}};
+  if (!routing_.known()) return {{0, silence(links_.At(options_.endpoints.front()))}};
   for (const auto& [node, address] : std::map(routing_.addresses())) {
-    const auto [known, added] = unanswered.try_emplace(address);
-    if (added) known->second = links_.Probe(links_.At(address));
-    silent[node] = known->second * period;
+    const auto [known, added] = by_address.try_emplace(address);
+    if (added) known->second = silence(links_.At(address));
+    silent[node] = known->second;
   }
   return silent;
 }

@@ -29,6 +29,7 @@ namespace {
 constexpr std::chrono::seconds kDeadline{10};  // SDKs wait longer, and try again.
 constexpr Micros kLook_us = 400'000;           // Between looks for a newer map.
 constexpr int kLooksPerProbe = 2;
+constexpr Micros kFirstProbesPause_us = 10'000;
 constexpr size_t kContentLimitBytes = 16u << 20;  // Of a body after decompression.
 // A parser keeps up to 14 times the bytes of its largest text. Larger texts get their own.
 constexpr size_t kSharedParserBytes = 512u << 10;
@@ -143,8 +144,12 @@ struct Gateway::Impl {
     core.WatchPauses();
     if (shared != nullptr) core.Share(shared.get());
     LookLater();
+    if (probed) ProbeAtStart();
   }
-  ~Impl() { executor->Cancel(look); }
+  ~Impl() {
+    executor->Cancel(look);
+    executor->Cancel(first_probe);
+  }
 
   void Serve(const HttpRequest& request, Done done);
   std::optional<Error> ReplaceArns(std::string& content, dom::parser& own, dom::element& parameters,
@@ -161,6 +166,7 @@ struct Gateway::Impl {
   void BeginAgain(const std::shared_ptr<const Begun>& begun, std::set<std::string> tables,
                   Done done);
   void Identify(const SdkCall& call, Sender& sender) const;
+  void ProbeAtStart();
   void LookLater();
   void Look();
   void FollowKeys();
@@ -179,6 +185,7 @@ struct Gateway::Impl {
   client::internal::Clock* clock;
   client::internal::Executor* executor;
   client::internal::TimerId look = 0;
+  client::internal::TimerId first_probe = 0;
   bool looking = false;
   uint64_t looks = 0;
   uint64_t map_version = 0;  // The newest that Look() has found.
@@ -324,6 +331,16 @@ void Gateway::Impl::Run(const std::shared_ptr<const Begun>& begun, dom::element 
     return BeginAgain(begun, call.tables(), call.TakeEnd());
   }
   call.TakeEnd()(Render(ErrorOf(status)));
+}
+
+// The node is not ready before the first answers, so it learns of them at once.
+void Gateway::Impl::ProbeAtStart() {
+  if (looks >= kLooksPerProbe) return;
+  FollowKeys();
+  const std::map<uint32_t, Micros> silent_us = core.Probe(/*period=*/0);
+  probed(silent_us);
+  if (std::ranges::all_of(silent_us, [](const auto& port) { return port.second == 0; })) return;
+  first_probe = executor->At(clock->Monotonic() + kFirstProbesPause_us, [this] { ProbeAtStart(); });
 }
 
 void Gateway::Impl::LookLater() {

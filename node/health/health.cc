@@ -58,12 +58,16 @@ void Health::Tick() {
   pauses_.Tick(now);
   vitals_.Tick(now);
   headroom_.Tick(now);
+  if (!proven_ && parts_.serving() && WhyUnproven().empty() && WhyYields(Survey()).empty()) {
+    proven_ = true;
+    awaits_gateway_ = false;
+  }
   if (now < next_round_) return;
   next_round_ = now + Pings::kPeriod_us;
   if (now >= next_second_) {
     next_second_ = now + 1'000'000;
     JudgeSecond();
-    missed_groups_ = parts_.serving() ? std::optional(Survey().missed) : std::nullopt;
+    missed_groups_ = proven_ && parts_.serving() ? std::optional(Survey().missed) : std::nullopt;
   }
   pings_.Round(parts_.links->Unheard(), /*to_all=*/!silent_us_.empty());
   Shed();
@@ -183,7 +187,7 @@ Micros Health::SilenceOf(raft::NodeId node) const {
 bool Health::MissesClientPort(raft::NodeId node) const { return SilenceOf(node) > kPortMissed_us; }
 
 std::string Health::WhyMissed(raft::NodeId leader) const {
-  if (MissesClientPort(leader))
+  if (MissesClientPort(leader) || (awaits_gateway_ && SilenceOf(leader) != 0))
     return absl::StrCat("this node does not reach the client port of node ", leader);
   if (leader == env_.identity->node) return vitals_.stalled() ? "this node's disk has stalled" : "";
   const auto found = pings_.peers().find(leader);
@@ -223,12 +227,47 @@ Health::Reach Health::Survey() const {
   return reach;
 }
 
+void Health::AwaitGateway() {
+  awaits_gateway_ = !proven_;
+  silent_us_ = {{0, 1}};
+}
+
+// Reports to meta's leader use this node's own connection. So they name leaders also while no
+// leader reaches this node.
+bool Health::FollowsNoGroup() const {
+  bool could = false;
+  for (const api::GroupDescriptor& group : parts_.directory->Base().groups()) {
+    const Replica* replica = parts_.shard->Find(group.group());
+    if (replica == nullptr || replica->stopped() || parts_.directory->Omits(*replica)) continue;
+    if (replica->leader() || parts_.directory->HearsLeader(*replica)) return false;
+    could = could || !parts_.directory->IsLeaderless(group);
+  }
+  return could;
+}
+
+std::string Health::WhyUnproven() const {
+  if (proven_) return "";
+  if (awaits_gateway_ && silent_us_.contains(0))
+    return "this node's gateway has not reached its own client port yet";
+  if (!FollowsNoGroup()) return "";
+  return "this node follows no group yet: the other nodes may not reach its peer address";
+}
+
+std::string Health::Problem() const {
+  const std::string unproven = WhyUnproven();
+  return unproven.empty() ? Survey().problem : unproven;
+}
+
 std::string Health::WhyUnready() const {
   // A copy takes the tick, since this may be the first code to run after a pause.
   const Micros now = env_.clock->Monotonic();
   if (client::internal::PauseWatch(pauses_).MayBeAbandoned(now, now))
     return "this node was paused, and refuses writes for a second";
-  const Reach reach = Survey();
+  const std::string unproven = WhyUnproven();
+  return unproven.empty() ? WhyYields(Survey()) : unproven;
+}
+
+std::string Health::WhyYields(const Reach& reach) const {
   const auto as_good = [&](const auto& entry) {
     const peer::Ping& said = entry.second.said;
     return pings_.Fresh(entry.second) && said.serves() && said.missed_groups() <= reach.missed &&

@@ -36,9 +36,11 @@ class Health {
   void Take(raft::NodeId from, const peer::Ping& ping) { pings_.Take(from, ping); }
   // For how long each node's client port has not answered this node's gateway.
   void Probed(std::map<uint32_t, Micros> silent_us) { silent_us_ = std::move(silent_us); }
+  void AwaitGateway();  // The node's gateway starts, and must show that it serves.
 
-  // Why the node does not reach some group that has a leader. Empty: it reaches all.
-  std::string Problem() const { return Survey().problem; }
+  // Why the node does not reach some group that has a leader, or has not shown since its start that
+  // it can serve. Empty: it reaches all.
+  std::string Problem() const;
   // Why a balancer should prefer the other nodes. Empty: it should not.
   std::string WhyUnready() const;
   bool avoided() const { return avoided_; }  // Reads that have a choice belong elsewhere.
@@ -59,6 +61,9 @@ class Health {
   };
 
   Reach Survey() const;
+  std::string WhyYields(const Reach& reach) const;
+  std::string WhyUnproven() const;
+  bool FollowsNoGroup() const;
   std::string WhyMissed(raft::NodeId leader) const;
   Micros SilenceOf(raft::NodeId node) const;
   void Fill(raft::NodeId to, peer::Ping& ping) const;
@@ -79,6 +84,8 @@ class Health {
   Micros delay_us_ = 0;                   // These two are as in peer.Ping.
   std::optional<uint32_t> missed_groups_;
   bool avoided_ = false;
+  bool proven_ = false;
+  bool awaits_gateway_ = false;  // Then a port counts as missed until it has answered.
   Micros next_round_ = 0;
   Micros next_second_ = 0;
 };

@@ -78,6 +78,12 @@ foreach(suite crashes poison blocked_log held_version)
 endforeach()
 fastpath_needs(fault_blocked_log PROGRAMS fastpath-pair)
 
+add_test(NAME fault_names COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/names_test.py)
+fastpath_cluster_suite(fault_names)
+set_tests_properties(fault_names PROPERTIES TIMEOUT 600 LABELS "slow;rocksdb" SKIP_RETURN_CODE 77 ENVIRONMENT
+  "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/support")
+fastpath_needs(fault_names PROGRAMS fastpath-pair PACKAGES system)
+
 add_test(NAME fault_stretched COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/stretched_test.py)
 fastpath_cluster_suite(fault_stretched)
 set_tests_properties(fault_stretched PROPERTIES TIMEOUT 400 LABELS "slow;rocksdb" ENVIRONMENT

@@ -94,7 +94,8 @@ class Poison(WithNodes):
         eventually("the other group serves", lambda: node.put(self.keys[2])[0] == 200)
         self.assertIn("until an operator repairs it", node.put(self.keys[1])[1])
         self.assertIn(f"poisoned entry {entry}", node.run("item", "scan", TABLE).stderr)
-        self.assertEqual((node.ask("/health")[0], node.ask("/readyz")[0], node.metric("replicas_poisoned")), (503, 200, 1))
+        eventually("it is ready", lambda: node.ask("/readyz")[0] == 200)
+        self.assertEqual((node.ask("/health")[0], node.metric("replicas_poisoned")), (503, 1))
         node.expect_warnings(f"node 1 crashed, and stopped before entry {entry} of group 1")
         node.end()
         file = node.data / "CRASHES"

@@ -95,7 +95,9 @@ struct SimGateways::OfNode {
                        node.repeated_ids().Note(key, runs_repeated_ids);
                      },
                  .probed = std::bind_front(&node::Health::Probed, &health)},
-                {&clock, &random, &executor, &dialer}) {}
+                {&clock, &random, &executor, &dialer}) {
+    health.AwaitGateway();
+  }
   ~OfNode() { health.Probed({}); }
 
   node::Health& health;

@@ -119,6 +119,31 @@ TEST_F(SickNodes, ANodeThatWakesIsUnreadyWhileItRefusesWrites) {
   EXPECT_GT(calls, 10);
 }
 
+// An outdated name cuts the connections to a node, and a slow name server those of its gateway.
+TEST_F(SickNodes, ARestartedNodeIsNotReadyBeforeItFollowsAndItsGatewayHasAnswers) {
+  Begin(Roomy(1, 6));
+  for (const std::string cause :
+       {"follows no group", "its own client port", "client port of node"}) {
+    cluster().Kill(0, Death::kProcess);
+    RunFor(5 * kSecond);
+    if (cause == "its own client port") Cut(0, 0, /*of_peers=*/false);
+    for (const size_t other : {1, 2}) {
+      if (cause == "follows no group") Cut(other, 0, /*of_peers=*/true);
+      if (cause == "client port of node") Cut(0, other, /*of_peers=*/false);
+    }
+    cluster().Start(0);
+    for (int step = 0; step < 250; ++step) {
+      RunFor(kSecond / 10);
+      ASSERT_FALSE(Ready(0) || cluster().healthy(0)) << cause << " " << step;
+    }
+    EXPECT_THAT(cluster().process(0)->WhyUnready(), HasSubstr(cause));
+    EXPECT_TRUE(Ready(1) && Ready(2)) << cause;
+    fabric().UnblockPorts();
+    ASSERT_TRUE(WaitFor([&] { return Ready(0); })) << cause;
+    EXPECT_EQ(Call(0, NewIncrement("k")).status, 200);
+  }
+}
+
 TEST_F(SickNodes, AStarvedNodeIsNamedBesideADeadOne) {
   Begin(Roomy(1, 6));
   cluster().Kill(2, Death::kPower);
