@@ -42,6 +42,13 @@ def add_host(number: int) -> str:
     return host
 
 
+def change_alias(host: str, verb: str, last_part: int) -> str:
+    """Adds or deletes a further address of the machine, and returns it."""
+    alias = f"{host.rpartition('.')[0]}.{last_part}"
+    _run(f"ip address {verb} {alias}/24 dev eth0 scope global", "nsenter", f"--net={host}.network")
+    return alias
+
+
 @contextlib.contextmanager
 def dropped(senders: Iterable[str], receiver: str) -> Iterator[None]:
     for sender in senders:

@@ -5,12 +5,14 @@ import time
 
 from .alerts import by_host
 from .phases import PLANNED, PLANNED_FOR_PAIR
+from .pods import as_pods
 from .tools import eventually, programs
 from .world import World
 
 FILES_ARE_READ_S = 3  # The manual promises two seconds.
 OLD_SECRET_S = 10
 SPLIT_GROUPS = 4
+NAMES_LAG_S = 25  # CoreDNS keeps an answer for up to 30 s.
 
 
 def upgrade(world: World) -> None:
@@ -32,6 +34,15 @@ def upgrade(world: World) -> None:
 def restart(world: World) -> None:
     with world.stage.phase("rolling restart", PLANNED):
         world.machines.fastpath("cluster rolling-restart")
+
+
+def rollout(world: World) -> None:
+    with as_pods(world.machines, NAMES_LAG_S) as pods:
+        with world.stage.phase("rollout with late names", PLANNED):
+            for host in reversed(world.machines.hosts):
+                pods.replace(host)
+            world.machines.await_health()
+        world.stage.end_event()
 
 
 def secrets(world: World) -> None:
@@ -116,4 +127,4 @@ def switchover(world: World) -> None:
         world.pairing.switch_over()
 
 
-EVENTS = (upgrade, restart, secrets, nodes, splits, index, backup, expiry, deploy, migration, switchover)
+EVENTS = (upgrade, restart, rollout, secrets, nodes, splits, index, backup, expiry, deploy, migration, switchover)
