@@ -119,6 +119,7 @@ void Node::Start() {
               [this] {
                 if (callbacks_.removed) ports_.executor->Post(lifetime_.Guard(callbacks_.removed));
               },
+          .new_certificate = [this] { server_->AskToRenew(/*only_nodes=*/true); },
           .self = &self_,
           .marks = marks_.get()});
   OpenLog();
@@ -489,6 +490,13 @@ void Node::Tick() {
   shard_->jobs().Tick(now);
   next_tick_ = now + Jobs::kQuick_us;
   ports_.executor->At(next_tick_, lifetime_.Guard([this] { Tick(); }));
+}
+
+void Node::NoteNewCertificate() {
+  if (!built()) return;
+  if (running_) reporter_->Changed();
+  transport_->NoteNewCertificate();
+  server_->AskToRenew(/*only_nodes=*/false);
 }
 
 void Node::MetaChanged() {

@@ -111,6 +111,8 @@ class Node {
     self_.set_key(std::move(key));
   }
 
+  void NoteNewCertificate();  // After SetTls. Open connections still have the old one.
+
   void SetArchiveWarnings(std::vector<std::string> warnings) {
     metrics_.archive_warnings = std::move(warnings);
   }

@@ -28,6 +28,8 @@ constexpr Micros kSignInLimit_us = 10'000'000;
 // client neither sends it again nor misses its deadline.
 constexpr Micros kTurnWaitLimit_us = 1'000'000;
 constexpr Micros kTurnWaitDivisor = 4;
+// Handshakes run on this thread, so their requests are spread over up to so many ticks.
+constexpr size_t kRenewalTicks = 1500;
 constexpr size_t kSmallReplyBytes = 1024;
 constexpr size_t kCopiedReplyBytes = 4096;  // A larger reply is sent from its own buffer.
 constexpr size_t kUsualFrames = 16;         // More frames in one call cost an allocation.
@@ -41,6 +43,13 @@ google::protobuf::ArenaOptions ArenaOptions() {
   return options;
 }
 
+// Never-change: a reply with OK and without a request id. Clients before 0.4 ignore it.
+absl::Cord RenewalNotice() {
+  api::Reply reply;
+  reply.set_message("this connection has an old certificate");
+  return absl::Cord(reply.SerializeAsString());
+}
+
 }  // namespace
 
 struct Server::Session {
@@ -48,6 +57,7 @@ struct Server::Session {
   size_t in_flight = 0;
   std::shared_ptr<Pass> pass;  // Long polls keep it.
   Micros welcome = 0;          // When it was accepted, or last seen not to be a stranger.
+  bool outdated = false;       // It is still to be asked for a new connection.
 };
 
 Server::Server(const Environment& environment, Network* network, Router* router,
@@ -340,6 +350,14 @@ void Server::Transmit(Session& session, Op op, const api::Reply& reply, size_t b
   session.connection->Send(absl::Cord(std::move(frame)));
 }
 
+void Server::AskToRenew(bool only_nodes) {
+  for (const auto& [id, session] : sessions_) {
+    const Connection& connection = *session->connection;
+    if (!(only_nodes ? connection.node_key() : connection.exporter()).empty())
+      session->outdated = true;
+  }
+}
+
 void Server::Tick() {
   const Micros now = env_.clock->Monotonic();
   std::vector<uint64_t> overdue;
@@ -355,8 +373,13 @@ void Server::Tick() {
   }
   const size_t hard = env_.options->limits.reply_hard_bytes;
   reply_bytes_ = 0;
+  size_t notices = 1 + sessions_.size() / kRenewalTicks;
   for (auto it = sessions_.begin(); it != sessions_.end();) {
     Session& session = *it->second;
+    if (notices > 0 && std::exchange(session.outdated, false)) {
+      --notices;
+      session.connection->Send(RenewalNotice());
+    }
     const size_t unsent = session.connection->buffered_bytes();
     const bool stuck = unsent > hard;
     if (!session.pass->IsStranger()) session.welcome = now;

@@ -38,6 +38,9 @@ class Server {
 
   absl::StatusOr<std::string> Listen(const std::string& address);
   void Tick();  // Answers overdue requests; call it about every 20 ms.
+  // Asks the clients with TLS, one by one, to replace their connections. With `only_nodes` it asks
+  // those that have shown a node's certificate.
+  void AskToRenew(bool only_nodes);
 
   size_t in_flight() const { return requests_.size(); }
   size_t connections() const { return sessions_.size(); }

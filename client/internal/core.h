@@ -143,7 +143,8 @@ class Core {
   // sent.
   void WatchPauses() { pauses_.Tick(ports_.clock->Monotonic()); }
   // Asks every node for a sign of life. Returns for how long each has given none, if it is called
-  // once in each `period`. Without a map, the id 0 stands for all nodes.
+  // once in each `period`. A node that has never answered gets at least 1. A period of 0 only makes
+  // the first connections. Without a map, the id 0 stands for all nodes.
   std::map<uint32_t, Micros> Probe(Micros period);
   // `tell` gets the caller's access key whenever a reply has `repeated_id`.
   void OnRepeatedId(std::function<void(const std::string&)> tell) {
@@ -291,6 +292,7 @@ class Core {
   // hear.cc: answers and broken connections.
   void OnOpened(Link& link);
   void OnFrame(Link& link, std::string_view frame);
+  bool AwaitsAnswer(const Link* link, Micros sent_by) const;
   void OnClosed(Link& link);
   void OnReply(Op& op, bool current, Answer& answer, Micros now);
   void Learn(const Op& op, bool current, const api::Reply& reply, Micros now);

@@ -1,6 +1,7 @@
 // The part of Core that handles answers, and links that open or break.
 #include <algorithm>
 #include <bit>
+#include <functional>
 #include <memory>
 #include <utility>
 
@@ -63,6 +64,13 @@ void Core::OnOpened(Link& link) {
   for (OpId id : OpsWhere(awaits_other_way)) Try(id);
 }
 
+bool Core::AwaitsAnswer(const Link* link, Micros sent_by) const {
+  return std::ranges::any_of(ops_, [=](const auto& entry) {
+    const Op& op = *entry.second;
+    return op.link == link && op.state == Op::State::kSent && op.sent_at <= sent_by;
+  });
+}
+
 void Core::OnClosed(Link& link) {
   link.waiting.clear();
   for (const auto& [node, address] : std::map(routing_.addresses())) {
@@ -99,6 +107,10 @@ void Core::OnFrame(Link& link, std::string_view frame) {
   if (reply.id() == 0 && reply.code() == api::INVALID) {  // The node requires TLS.
     links_.Break(link, reply.message());
     return;
+  }
+  if (reply.id() == 0 && reply.code() == api::OK && !link.channel->exporter().empty()) {
+    // One end of the connection has a new certificate.
+    return links_.Renew(link, std::bind_front(&Core::AwaitsAnswer, this, &link));
   }
   if (reply.avoid()) links_.NoteSlow(link);
   Op* op = Find(reply.id() >> 8);

@@ -19,6 +19,7 @@ constexpr uint64_t kMapGreetingFrame = 5;
 constexpr int kProbesPerConnection = 5;  // After so many without an answer, a new one is tried.
 
 constexpr Micros kBreakSoon_us = 1'000'000;
+constexpr Micros kRetiredLook_us = 250'000;
 constexpr Micros kSlowFor_us = 10'000'000;
 
 std::string OwnerOfCredentials(const auth::Credentials& credentials) {
@@ -61,35 +62,64 @@ void Links::Dialled(const std::string& address, uint64_t generation,
     Break(*link, std::string(channel.status().message()));
     return;
   }
-  link->greeting = greets_;
-  link->channel = *std::move(channel);
-  link->heard_at = ports_.clock->Monotonic();
-  link->silent_since = 0;
+  Adopt(*link, *std::move(channel));
+}
+
+void Links::Adopt(Link& link, std::unique_ptr<Channel> channel) {
+  link.greeting = greets_;
+  link.channel = std::move(channel);
+  link.heard_at = ports_.clock->Monotonic();
+  link.silent_since = 0;
   // Weak: a closed channel may outlive the link for a moment.
-  std::weak_ptr<Link> weak = found->second;
-  link->channel->Start({.on_frame =
-                            [this, weak, generation](std::string_view frame) {
-                              std::shared_ptr<Link> link = weak.lock();
-                              if (link && link->generation == generation && link->channel) {
-                                OnFrame(*link, frame);
-                              }
-                            },
-                        .on_close =
-                            [this, weak, generation](absl::Status why) {
-                              std::shared_ptr<Link> link = weak.lock();
-                              if (link && link->generation == generation && link->channel) {
-                                Break(*link, std::string(why.message()));
-                              }
-                            },
-                        .on_part =
-                            [this, weak, generation] {
-                              std::shared_ptr<Link> link = weak.lock();
-                              if (!link || link->generation != generation) return;
-                              link->part_at = ports_.clock->Monotonic();
-                              if (!link->greeting) link->probes = 0;
-                            }});
-  if (!credentials_.id.empty()) return AskForChallenge(*link);
-  greets_ ? Greet(*link, !accepted_any_) : Opened(*link);
+  const auto find = [weak = std::weak_ptr(links_.at(link.address)), generation = link.generation] {
+    std::shared_ptr<Link> same = weak.lock();
+    if (same && same->generation != generation) same.reset();
+    return same;
+  };
+  const auto on_frame = [this, find](std::string_view frame) {
+    if (const std::shared_ptr<Link> same = find()) OnFrame(*same, frame);
+  };
+  const auto on_close = [this, find, closed = link.channel.get()](const absl::Status& why) {
+    const std::shared_ptr<Link> same = find();
+    if (same && (same->channel.get() == closed || same->awaits_old_channel())) {
+      Break(*same, std::string(why.message()));
+    }
+  };
+  const auto on_part = [this, find] {
+    const std::shared_ptr<Link> same = find();
+    if (!same) return;
+    same->part_at = ports_.clock->Monotonic();
+    if (!same->greeting) same->probes = 0;
+  };
+  link.channel->Start({.on_frame = on_frame, .on_close = on_close, .on_part = on_part});
+  if (!credentials_.id.empty()) return AskForChallenge(link);
+  greets_ ? Greet(link, !accepted_any_) : Opened(link);
+}
+
+// New operations wait only for the sign-in and the greeting, as they do for a new access key.
+void Links::Renew(Link& link, std::function<bool(Micros)> awaits) {
+  const std::weak_ptr<Link> weak = links_.at(link.address);
+  const uint64_t generation = link.generation, renewal = ++link.renewals;
+  const auto dialled = [=, this](absl::StatusOr<std::unique_ptr<Channel>> channel) {
+    const std::shared_ptr<Link> same = weak.lock();
+    if (!same || same->generation != generation || same->renewals != renewal || !channel.ok())
+      return;
+    // The old channel's challenge or greeting would be taken for that of the new one.
+    if (same->state != Link::State::kOpen)
+      return Later(*same, kRetiredLook_us, [this, awaits](Link& again) { Renew(again, awaits); });
+    same->state = Link::State::kDialing;
+    same->awaits_old_channel = std::bind_front(awaits, ports_.clock->Monotonic());
+    Retire(*same, std::move(same->channel));
+    Adopt(*same, *std::move(channel));
+  };
+  ports_.dialer->Dial(link.address, dialled);
+}
+
+// The timer owns the channel.
+void Links::Retire(Link& link, std::shared_ptr<Channel> old) {
+  Later(link, kRetiredLook_us, [this, old = std::move(old)](Link& same) {
+    if (same.awaits_old_channel()) Retire(same, old);
+  });
 }
 
 void Links::OnFrame(Link& link, std::string_view frame) {

@@ -48,6 +48,8 @@ struct Link {
   bool refused_key = false;     // The reason for that was our access key.
   Micros rejected_at = 0;
   bool breaks_soon = false;
+  uint64_t renewals = 0;                     // Counts their dials; only the newest one is used.
+  std::function<bool()> awaits_old_channel;  // Set once a renewal has replaced the channel.
 };
 
 class Links {
@@ -65,6 +67,9 @@ class Links {
   // Creates the link if there is none. Valid until Retain drops it.
   Link& At(const std::string& address);
   void Dial(Link& link);  // Requires kIdle.
+  // Replaces its channel without a gap: the old one still brings its answers. If the dial fails,
+  // the old one stays. `awaits` tells whether a request that was sent by some time is unanswered.
+  void Renew(Link& link, std::function<bool(Micros)> awaits);
   void SkipGreetings() { greets_ = false; }
   bool greets() const { return greets_; }
   void Accept(Link& link);  // Runs `opened`.
@@ -94,6 +99,8 @@ class Links {
  private:
   void Dialled(const std::string& address, uint64_t generation,
                absl::StatusOr<std::unique_ptr<Channel>> channel);
+  void Adopt(Link& link, std::unique_ptr<Channel> channel);
+  void Retire(Link& link, std::shared_ptr<Channel> old);
   void OnFrame(Link& link, std::string_view frame);
   void Greet(Link& link, bool for_map);
   // False if the frame answers no greeting.

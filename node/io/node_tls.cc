@@ -102,6 +102,7 @@ void NodeTls::Inform(Node& node) {
   status_.set_refused(counters_->refused);
   status_.set_plain(counters_->plain);
   node.SetTls(status_, own.node_key);
+  if (before != nullptr && !in_use_->HasCertificateOf(*before)) node.NoteNewCertificate();
 }
 
 void NodeTls::WarnOfPlainPorts() const {

@@ -118,6 +118,7 @@ void Transport::Withdraw(std::string why) {
 
 void Transport::EndAllTalk() {
   for (auto& [node, link] : links_) link->Close();
+  for (const auto& link : retired_) link->Close();
   std::erase_if(sessions_,
                 [](const auto& entry) { return entry.second->greeted || entry.second->held; });
 }

@@ -159,6 +159,7 @@ peer::Hello Transport::Link::OwnHello() const {
   }
   hello.set_incarnation(owner_->identity_->incarnation);
   hello.set_boot(owner_->watch_.boot);
+  hello.set_new_certificates(owner_->new_certificates_);
   hello.set_command_version(owner_->command_version_);
   if (owner_->identity_->member()) *hello.mutable_self() = *owner_->handlers_.self;
   if (node_ != 0) *hello.mutable_seen() = owner_->MarkOf(node_);
@@ -250,7 +251,8 @@ void Transport::Link::Down(const absl::Status& why) {
   waiting_bytes_ = 0;
   const std::string failure(why.message());
   if (failure != last_failure_ && node_ != 0) {
-    spdlog::warn("peer_lost node={} reason=\"{}\"", node_, failure);
+    spdlog::warn("{} node={} reason=\"{}\"", in_use_ ? "peer_lost" : "peer_not_renewed", node_,
+                 failure);
   }
   last_failure_ = failure;
   std::vector<Pending> calls;

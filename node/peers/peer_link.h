@@ -51,7 +51,10 @@ class Transport::Link {
   void Drop();   // See Transport::DropLinks.
   void Close();  // For good: the transport has withdrawn.
   bool up() const { return state_ == State::kUp; }
+  bool down() const { return state_ == State::kDown; }
   bool idle() const { return calls_.empty(); }
+  bool drained() const { return idle() && (!up() || connection_->buffered_bytes() == 0); }
+  void SetInUse(bool in_use) { in_use_ = in_use; }  // Otherwise its failure loses no peer.
 
  private:
   enum class State { kDown, kConnecting, kGreeting, kUp };
@@ -79,6 +82,7 @@ class Transport::Link {
   const Purpose purpose_;
   std::string address_;  // Of the latest attempt.
   State state_ = State::kDown;
+  bool in_use_ = true;
   std::unique_ptr<Connection> connection_;
   uint64_t attempt_ = 0;  // Callbacks of older connections are ignored.
   Micros dialled_at_ = 0;

@@ -153,6 +153,7 @@ void Transport::Tick() {
   withdrawn() ? EndAllTalk() : AdmitUnopposed();
   const Micros now = clock_->Monotonic();
   for (auto& [node, link] : links_) link->Tick(now);
+  RenewLinks(now);
   for (auto it = one_shots_.begin(); it != one_shots_.end();) {
     it->second->Tick(now);
     it = it->second->idle() ? one_shots_.erase(it) : std::next(it);
@@ -180,6 +181,10 @@ void Transport::Redial(raft::NodeId node) { LinkTo(node).Redial(); }
 
 void Transport::DropLinks() {
   for (auto& [node, link] : links_) link->Drop();
+  for (const auto& link : retired_) link->Drop();
+  for (const auto& [node, link] : successors_) {
+    if (link != nullptr) link->Drop();
+  }
 }
 
 void Transport::EndSessions() {
@@ -409,6 +414,7 @@ void Transport::Meet(const peer::Hello& hello) {
   const raft::NodeId node = hello.node();
   Peer& peer = peers_[node];
   const bool anew = peer.boot != 0 && peer.boot != hello.boot();
+  NoteCertificateOf(hello, peer);
   peer.boot = hello.boot();
   peer.command_version = hello.command_version();
   peer.heard_at = clock_->Monotonic();

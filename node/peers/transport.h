@@ -72,6 +72,8 @@ class Transport final : public raft::Transport {
     std::function<bool(raft::NodeId)> is_removed;
     // Another node says that this one was removed. May be null.
     std::function<void()> removed;
+    // Another node has a new certificate. May be null.
+    std::function<void()> new_certificate;
     // This node, as it introduces itself.
     const api::Node* self = nullptr;
     // Exchanged at each handshake, and advanced by each frame. Open before Listen. May be null.
@@ -122,6 +124,8 @@ class Transport final : public raft::Transport {
   void DropLinks();
   // Ends the incoming connections, so that the other nodes shake hands again.
   void EndSessions();
+  // This node has one. Its links to and from all nodes are replaced, without a gap (renewal.cc).
+  void NoteNewCertificate();
   // Keeps a link to the node from now on, so that each learns the other's clock.
   void Reach(raft::NodeId node) { LinkTo(node); }
 
@@ -191,6 +195,7 @@ class Transport final : public raft::Transport {
     bool disk_exhausted = false;
     Wish wish;
     uint32_t command_version = 0;
+    uint32_t new_certificates = 0;  // As in its last Hello.
     // Its connections were ended for another process that claims its id, and it has sent no frame
     // since. All its open connections are newer than every Hello that is held.
     bool challenged = false;
@@ -233,6 +238,9 @@ class Transport final : public raft::Transport {
   void Withdraw(std::string why);
   void EndAllTalk();
 
+  void NoteCertificateOf(const peer::Hello& hello, Peer& peer);
+  void RenewLinks(Micros now);
+
   Clock* clock_;
   Executor* executor_;
   Network* network_;
@@ -249,6 +257,11 @@ class Transport final : public raft::Transport {
   std::map<raft::NodeId, std::unique_ptr<Link>> links_;
   std::map<uint64_t, std::unique_ptr<Link>> one_shots_;  // CallAddress.
   uint64_t last_one_shot_ = 0;
+  // Each replaces its node's link once it is up. Null: it is not dialled yet.
+  std::map<raft::NodeId, std::unique_ptr<Link>> successors_;
+  std::vector<std::unique_ptr<Link>> retired_;  // Replaced links, until their calls have ended.
+  uint32_t new_certificates_ = 0;
+  Micros renew_from_ = 0;
   bool flush_posted_ = false;
   bool flush_later_ = false;
 

@@ -66,6 +66,42 @@ class Reach : public ::testing::TestWithParam<bool> {
   std::optional<Core> core;
 };
 
+TEST_P(Reach, ARenewedConnectionStillBringsItsAnswersOrItsCallsAreSentAgain) {
+  Start();
+  ASSERT_EQ(Put().outcome, Outcome::kOk);
+  for (const bool revoked : {false, true}) {
+    world.seen.clear();
+    world.script = [](uint32_t, const api::Request&) { return std::nullopt; };
+    const auto slow = CallCore(world, *core, PutOf("slow"));
+    const auto old = world.node(1).conns.back();
+    world.SendRaw(1, ReplyOf(api::OK).SerializeAsString());
+    world.RunFor(kSecond);
+    world.script = nullptr;
+    EXPECT_EQ(Put(/*timeout=*/1000).outcome, Outcome::kOk);
+    ASSERT_NE(world.node(1).conns.back(), old);
+    ASSERT_FALSE(old->closed);
+    api::Reply late = *world.Fine(1, world.seen[0].request);
+    late.set_id(world.seen[0].request.id());
+    revoked ? old->handlers.on_close(absl::UnavailableError("revoked"))
+            : old->handlers.on_frame(late.SerializeAsString());
+    world.RunFor(kSecond / 2);
+    EXPECT_EQ(slow->answer.value().outcome, Outcome::kOk);
+    EXPECT_EQ(world.seen.size(), revoked ? 3u : 2u);
+    EXPECT_TRUE(old->closed);
+  }
+}
+
+TEST_P(Reach, AConnectionStaysIfItsRenewalFails) {
+  Start();
+  ASSERT_EQ(Put().outcome, Outcome::kOk);
+  const uint64_t dials = world.node(1).dials;
+  world.node(1).up = false;
+  world.SendRaw(1, ReplyOf(api::OK).SerializeAsString());
+  world.RunFor(kSecond);
+  EXPECT_EQ(Put().outcome, Outcome::kOk);
+  EXPECT_EQ(world.node(1).dials, dials + 1);
+}
+
 TEST_P(Reach, AForeignNodeGetsNoCallAndTheOthersGoOn) {
   Start();
   ASSERT_EQ(Put().outcome, Outcome::kOk);

@@ -27,6 +27,7 @@ class SimWorld::SimChannel : public Channel {
                                     &world = world_] { world.Arrived(node, conn, frame); });
   }
   size_t unsent() const override { return conn_->unsent; }
+  std::string exporter() const override { return "as with TLS"; }
 
  private:
   SimWorld& world_;

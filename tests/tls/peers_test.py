@@ -1,6 +1,9 @@
 """Three nodes with TLS: the identity of peers, the replacement of a key, and redirects."""
 
+import concurrent.futures
+import pathlib
 import shutil
+import threading
 
 import wire
 from nodes import Authority, Case, eventually, main, output
@@ -83,6 +86,48 @@ class Peers(Case):
         self.assertEqual(self.greet(old, hello), REFUSED)
         self.nodes[1].start().ready()  # Its map has the old key.
         output(self.nodes[1].fastpath("cluster", "wait", ca=self.ours.ca))
+
+
+class Renewal(Case):
+    def connections(self, nodes):
+        """The open connections to the client and peer ports, by the inodes of their sockets."""
+        ports = {f"0100007F:{node.ports[port]:04X}" for node in nodes for port in ("client", "peer")}
+        rows = map(str.split, pathlib.Path("/proc/net/tcp").read_text().splitlines())
+        return {row[9] for row in rows if row[2] in ports and row[3] == "01"}
+
+    def count(self, nodes, ended):
+        """Increments a counter through all gateways, without retries. Returns how often."""
+        context, calls = self.ours.context(), 0
+        while not ended.wait(0.05):
+            answer = nodes[calls % len(nodes)].dynamodb(
+                context, "UpdateItem", TableName="items", Key={"id": {"S": "counter"}}, UpdateExpression="ADD n :one",
+                ExpressionAttributeValues={":one": {"N": "1"}}, ReturnValues="ALL_NEW")
+            calls += 1
+            self.assertEqual(answer["Attributes"]["n"], {"N": str(calls)})
+        return calls
+
+    def test_connections_move_to_new_certificates_so_that_revoking_the_old_ones_cuts_none(self):
+        names = ("n1", "n2")
+        nodes = self.cluster([{**self.ours.settings(self.ours("node", name)), "log_level": "info"} for name in names], self.ours.ca)
+        ended, pool = threading.Event(), self.enterContext(concurrent.futures.ThreadPoolExecutor())
+        self.addCleanup(ended.set)
+        counted = pool.submit(self.count, nodes, ended)
+        for turn, options in enumerate((["--new-key"], [])):
+            node, other = nodes[turn], nodes[1 - turn]
+            old, renewed = self.connections([node]), node.log().count("peer_renewed")
+            self.assertGreaterEqual(len(old), 2)
+            self.ours("node", names[turn], *options)
+            eventually(lambda: f"all {len(old)} are replaced; {len(old & self.connections([node]))} are left",
+                       lambda: not old & self.connections([node]))
+            node.logs("peer_renewed", renewed + 1)
+            reloads = other.log().count("tls_files_reloaded")
+            self.ours("revoke-old", names[turn])
+            other.logs("tls_files_reloaded", reloads + 1)
+        output(nodes[0].fastpath("cluster", "wait", ca=self.ours.ca))
+        ended.set()
+        self.assertGreater(counted.result(), 0)
+        for node in nodes:
+            self.assertNotRegex(node.log(), "peer_lost.*revoked")
 
 
 if __name__ == "__main__":

@@ -175,6 +175,11 @@ absl::StatusOr<std::shared_ptr<const TlsCredentials>> TlsCredentials::Read(
   return read;
 }
 
+bool TlsCredentials::HasCertificateOf(const TlsCredentials& other) const {
+  return X509_cmp(SSL_CTX_get0_certificate(context()), SSL_CTX_get0_certificate(other.context())) ==
+         0;
+}
+
 void TlsCredentials::ListTrust() {
   STACK_OF(X509_OBJECT)* objects = X509_STORE_get0_objects(SSL_CTX_get_cert_store(context()));
   for (int i = 0; i < sk_X509_OBJECT_num(objects); ++i) {

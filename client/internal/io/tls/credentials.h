@@ -46,6 +46,8 @@ class TlsCredentials {
   absl::StatusOr<TlsIdentity> Verify(x509_st* certificate, stack_st_X509* chain,
                                      const TlsDemand& demand) const;
 
+  bool HasCertificateOf(const TlsCredentials& other) const;  // Requires that both have one.
+
   ssl_ctx_st* context() const { return context_.get(); }
   const TlsIdentity& own() const { return own_; }  // Set for nodes only.
   // These two are for comparing the files of nodes: the hashes of the authorities' public keys,
