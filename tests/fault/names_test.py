@@ -154,7 +154,7 @@ class OtherServers(Case):
             name = "things"
             from = "public.things"
             key.id = "{{id}}"''')
-        self.expect_calls([BIN / "fastpath-pair", "--config", self.here / "pair.toml", "run"])
+        self.expect_calls([BIN / "fastpath-pair", "run", "--config", self.here / "pair.toml"])
 
 
 def main():
