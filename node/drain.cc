@@ -49,7 +49,7 @@ bool Node::HandOver() {
         std::ranges::none_of(replica->raft().configuration().voters, stays))
       continue;
     leads = true;
-    replica->StepAside();
+    replica->StepAside(Replica::Heir::kAny);
   }
   return leads;
 }

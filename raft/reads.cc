@@ -129,14 +129,18 @@ bool Raft::disk_stalled() const { return impl_->DiskStalled(); }
 // but progress does: a leader that can send but not receive commits nothing, while its heartbeats
 // keep the followers from electing another.
 void Raft::Impl::CheckQuorum() {
-  const Tally tally = QuorumVotes(log_.configuration(), [&](ReplicaId replica) {
-    if (replica == options.id) return 1;
-    const Follower* follower = Find(replica);
-    const bool active =
-        follower != nullptr && follower->answered && follower->last_active >= quorum_since_;
-    return active ? 1 : 0;
-  });
-  if (tally != Tally::kWon || DiskStalled()) return BecomeFollower(term_, 0, 0);
+  const auto majority_answers = [this](bool with_self) {
+    return Tally::kWon == QuorumVotes(log_.configuration(), [&](ReplicaId replica) {
+             if (replica == options.id) return with_self ? 1 : 0;
+             const Follower* follower = Find(replica);
+             const bool active = follower != nullptr && follower->answered &&
+                                 follower->last_active >= quorum_since_;
+             return active ? 1 : 0;
+           });
+  };
+  // A stalled disk would also delay this replica's vote beyond the end of each election.
+  const bool makes_way = DiskStalled() && majority_answers(/*with_self=*/false);
+  if (!majority_answers(/*with_self=*/true) || makes_way) return BecomeFollower(term_, 0, 0);
   quorum_since_ = now_;
   quorum_deadline_ = now_ + options.election_timeout_min;
 }

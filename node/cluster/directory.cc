@@ -111,7 +111,7 @@ void Directory::ExpectChildren() {
   }
 }
 
-// A follower with a wrong clock is not ticked, so it names a dead leader for ever. The deadline of
+// A follower with a wrong clock is ticked late, so it still names a dead leader. The deadline of
 // a quiet follower is far away, but the loss of its leader's node wakes it.
 bool Directory::HearsLeader(const Replica& replica) const {
   return !replica.stopped() && !replica.leader() && replica.leader_node() != 0 &&

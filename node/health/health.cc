@@ -64,6 +64,7 @@ void Health::Tick() {
   }
   if (now < next_round_) return;
   next_round_ = now + Pings::kPeriod_us;
+  const bool was_slow = limping_.verdict().has_value();
   if (now >= next_second_) {
     next_second_ = now + 1'000'000;
     JudgeSecond();
@@ -71,6 +72,8 @@ void Health::Tick() {
   }
   pings_.Round(parts_.links->Unheard(), /*to_all=*/!silent_us_.empty());
   Shed();
+  if (limping_.verdict() && !was_slow) spdlog::warn("node_slow reason=\"this node {}\"", Warning());
+  if (!limping_.verdict() && was_slow) spdlog::info("node_no_longer_slow");
 }
 
 void Health::Fill(raft::NodeId to, peer::Ping& ping) const {
@@ -118,10 +121,7 @@ void Health::JudgeSecond() {
     second.shortest_trip_us = std::ranges::min(trips);
   }
   delay_us_ = second.delay_us;
-  const bool before = limping_.verdict().has_value();
   limping_.Judge(second);
-  if (limping_.verdict() && !before) spdlog::warn("node_slow reason=\"this node {}\"", Warning());
-  if (!limping_.verdict() && before) spdlog::info("node_no_longer_slow");
 }
 
 std::string Health::Warning() const {
@@ -135,8 +135,8 @@ std::string Health::Warning() const {
       limping_.acute() ? "has a slow " : "lately had a slow ",
       Limping::kCauseNames[static_cast<size_t>(cause)],
       cause == Limping::Cause::kDisk ? ": its syncs took " : ": its answers were late by ",
-      own_us / 1000, " ms, against ", others_us / 1000,
-      " ms on other nodes. It gives its leaders away. ", kSlowAdvice);
+      own_us / 1000, " ms, against ", others_us / 1000, " ms on other nodes. ", FateOfLeaders(),
+      ". ", kSlowAdvice);
 }
 
 // -------------------------------------------------------------------- leaders
@@ -164,16 +164,39 @@ bool Health::Barred() const {
          meta->machine()->placement().SettingsOf(env_.identity->node).no_leaders();
 }
 
+Transport::Burden Health::OwnBurden() const {
+  using Burden = Transport::Burden;
+  if (vitals_.stalled()) return Burden::kStalled;
+  if (PartlyCutOff()) return Burden::kCutOff;
+  if (IsOnlyBridge(pings_, *env_.transport)) return Burden::kNone;
+  if (ActsAsSlow()) return Burden::kSlow;
+  return Barred() ? Burden::kBarred : Burden::kNone;
+}
+
 void Health::Shed() {
-  const bool slow = limping_.verdict() || vitals_.stalled();
+  const bool slow = ActsAsSlow() || vitals_.stalled();
   avoided_ = slow || env_.disk_full();  // A full follower may drop entries.
-  const bool sheds = vitals_.stalled() || PartlyCutOff() ||
-                     ((slow || Barred()) && !IsOnlyBridge(pings_, *env_.transport));
-  env_.transport->SayShedding(sheds);
-  if (!sheds) return;
+  const raft::Options& raft = env_.options->raft;
+  const Transport::Burden burden = OwnBurden();
+  const bool sheds = burden != Transport::Burden::kNone;
+  // A replica that has just started ignores a transfer, and its group takes no writes meanwhile.
+  const bool starts = rounds_++ * Pings::kPeriod_us < raft.election_timeout_max;
+  env_.transport->SayShedding(sheds, starts ? Transport::Burden::kStarting : burden);
+  kept_groups_ = 0;
+  if (!sheds && !slow) return;
+  const bool votes_too_late = vitals_.sync_us() > raft.election_timeout_min;
   for (const auto& [group, replica] : parts_.shard->replicas()) {
-    if (replica->leader() && !replica->stopped()) replica->StepAside(/*only_to_sound=*/true);
+    if (!replica->leader()) continue;
+    const bool may_go = sheds && (!votes_too_late || replica->OthersCanElect());
+    if (!may_go || !replica->StepAside(Replica::Heir::kBetter)) ++kept_groups_;
   }
+}
+
+bool Health::ActsAsSlow() const { return limping_.verdict().has_value(); }
+
+std::string Health::FateOfLeaders() const {
+  if (kept_groups_ == 0) return "It gives its leaders away";
+  return absl::StrCat("It still leads ", kept_groups_, " group(s), because no better node can");
 }
 
 // ---------------------------------------------------------------------- reach

@@ -17,6 +17,7 @@
 #include "node/health/limping.h"
 #include "node/health/pings.h"
 #include "node/health/vitals.h"
+#include "node/peers/transport.h"
 #include "node/shard/shard.h"
 
 namespace fastpath::node {
@@ -70,7 +71,10 @@ class Health {
   void JudgeSecond();
   bool PartlyCutOff() const;
   bool Barred() const;
+  Transport::Burden OwnBurden() const;
   void Shed();
+  bool ActsAsSlow() const;
+  std::string FateOfLeaders() const;
   std::string Warning() const;
 
   const Environment env_;
@@ -86,6 +90,8 @@ class Health {
   bool avoided_ = false;
   bool proven_ = false;
   bool awaits_gateway_ = false;  // Then a port counts as missed until it has answered.
+  size_t kept_groups_ = 0;       // It leads them although it sheds or is slow.
+  int64_t rounds_ = 0;
   Micros next_round_ = 0;
   Micros next_second_ = 0;
 };

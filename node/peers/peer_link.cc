@@ -74,7 +74,8 @@ void Transport::Link::SendBatch() {
   raft::PutVarint(header, position | (disk >= Fullness::kFull ? kDiskFull : 0) |
                               (disk == Fullness::kExhausted ? kDiskExhausted : 0) |
                               (jumped ? kHasJump : 0) | (owner_->wish_.stops ? kStops : 0) |
-                              (owner_->wish_.sheds ? kSheds : 0));
+                              (owner_->wish_.sheds ? kSheds : 0) |
+                              static_cast<uint64_t>(owner_->wish_.burden) << kBurdenShift);
   if (jumped) {
     raft::PutVarint(header, static_cast<uint64_t>(std::abs(jump_ms)) * 2 + (jump_ms < 0 ? 1 : 0));
   }

@@ -30,6 +30,8 @@ inline constexpr uint64_t kDiskExhausted = 2;
 inline constexpr uint64_t kHasJump = 4;
 inline constexpr uint64_t kStops = 8;
 inline constexpr uint64_t kSheds = 16;
+inline constexpr int kBurdenShift = 5;
+inline constexpr uint64_t kBurdenMask = 7;
 inline constexpr int kPositionShift = 8;  // The bits from here on are the position of its log.
 
 absl::Cord PeerFrameOf(PeerFrame kind, const google::protobuf::MessageLite& message);

@@ -479,7 +479,9 @@ absl::Status Transport::TakeMessages(raft::NodeId from, std::string_view body) {
   full_disks_ += disk_full ? 1 : 0;
   peer.disk_full = disk_full;
   peer.disk_exhausted = (state & kDiskExhausted) != 0;
-  peer.wish = {.stops = (state & kStops) != 0, .sheds = (state & kSheds) != 0};
+  peer.wish = {.stops = (state & kStops) != 0,
+               .sheds = (state & kSheds) != 0,
+               .burden = static_cast<Burden>((state >> kBurdenShift) & kBurdenMask)};
   if (handlers_.marks != nullptr) handlers_.marks->Heard(from, peer.boot, state >> kPositionShift);
   std::vector<raft::Message> messages = std::exchange(incoming_, {});
   while (!body.empty()) {

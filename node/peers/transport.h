@@ -149,16 +149,22 @@ class Transport final : public raft::Transport {
 
   bool Connected(raft::NodeId node) const;  // This node's own link to it is up.
 
-  // Why a node wants no leaders. It says so with every frame; older programs never do.
+  // What makes a node a poor leader, from the lightest to the heaviest. Never-change.
+  enum class Burden : uint8_t { kUntold, kNone, kBarred, kSlow, kCutOff, kStarting, kStalled };
+  // Why a node wants no leaders. It says so with every frame; older programs say less, or nothing.
   struct Wish {
     bool stops = false;
-    bool sheds = false;  // It leads only the groups that no other node can lead.
+    bool sheds = false;  // It leads only the groups that no better node can lead.
+    Burden burden = Burden::kUntold;
   };
   void SayStopping() {
     wish_.stops = true;
     next_beat_ = 0;
   }
-  void SayShedding(bool sheds) { wish_.sheds = sheds; }
+  void SayShedding(bool sheds, Burden burden) {
+    wish_.sheds = sheds;
+    wish_.burden = burden;
+  }
   Wish wish() const { return wish_; }
 
   // As last heard.
@@ -249,7 +255,7 @@ class Transport final : public raft::Transport {
   const uint32_t command_version_;
   Watch watch_;
   Micros next_beat_ = 0;
-  Wish wish_;
+  Wish wish_{.burden = Burden::kStarting};
   Handlers handlers_;
   Counters counters_;
   std::vector<raft::Message> incoming_;  // Of one frame.

@@ -1,5 +1,5 @@
 // A replica's view of time: its group's log time, which follows the median of the voters' wall
-// clocks, and whose clock is too far from that median to lead.
+// clocks, and whose clock is so far from that median that it leads only as a last resort.
 //
 // Threads: the shard's executor. The constructor's arguments outlive it.
 #pragma once

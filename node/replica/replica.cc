@@ -14,8 +14,6 @@
 namespace fastpath::node {
 namespace {
 
-constexpr Micros kDamagePause_us = 10'000'000;  // The next leader's state may be damaged too.
-
 raft::Options RaftOptions(const Environment& env, const Replica::Start& start) {
   raft::Options options = env.options->raft;
   options.group = start.group;
@@ -39,7 +37,7 @@ Replica::Replica(const Environment& environment, Start start, Hooks hooks)
              {env_.clock, env_.log, this, env_.transport}, GroupHooks()),
       membership_(
           &group_, env_.clock, [this] { return machine_->descriptor().epoch(); },
-          [this] { return StepAside(); }) {}
+          [this] { return StepAside(Heir::kNoWorse); }) {}
 
 Replica::~Replica() {
   if (slot_ != nullptr) slot_->replica = nullptr;
@@ -99,6 +97,7 @@ raft::Group::Hooks Replica::GroupHooks() {
 // --------------------------------------------------------------------- events
 
 void Replica::Step(raft::Message message) {
+  if (message.type == raft::MessageType::kTimeoutNow) handed_over_by_ = message.from;
   if (!stopped()) group_.Step(std::move(message));
 }
 
@@ -118,8 +117,7 @@ void Replica::Tick() {
     clock_.RefreshIfDue(now);
     if (leader() && !clock_.MayLead(0)) HandOverIfSkewed();
     if (leader() && env_.disk_full()) HandOverIfFull();
-    // Without ticks a follower never campaigns: one with a wrong clock must not.
-    if (leader() || clock_.MayLead(0)) group_.Tick();
+    if (!LetsOthersCampaign(now)) group_.Tick();
   }
   if (campaign_until_ != 0) CampaignAfterBirth(now);
   membership_.Advance();
@@ -242,61 +240,6 @@ void Replica::CheckRemoved() {
 void Replica::ConfigurationChanged() {
   clock_.MembersChanged();
   hooks_.changed();
-}
-
-// ----------------------------------------------------------------- leadership
-
-void Replica::HandOverIfSkewed() {
-  const Micros now = env_.clock->Monotonic();
-  if (now < next_hand_over_) return;
-  next_hand_over_ = now + kHandOverPause_us;
-  spdlog::warn("clock_skewed {} offset_ms={}", ShownField(*this), clock_.OwnOffset_us() / 1000);
-  StepAside();
-}
-
-absl::Status Replica::TransferTo(raft::NodeId node) {
-  for (const raft::Member& voter : raft().configuration().voters) {
-    if (voter.node != node) continue;
-    if (clock_.IsOff(node)) {
-      return absl::FailedPreconditionError(absl::StrCat("the clock of node ", node, " is off"));
-    }
-    if (env_.transport->DiskFull(node)) {
-      return absl::FailedPreconditionError(absl::StrCat("the disk of node ", node, " is full"));
-    }
-    return group_.TransferLeadership(voter.replica);
-  }
-  return absl::InvalidArgumentError(absl::StrCat("node ", node, " has no voter of this group"));
-}
-
-bool Replica::StepAside(bool only_to_sound) {
-  const raft::Raft::Progress* best = nullptr;
-  const auto rank = [this](const raft::Raft::Progress& progress) {
-    const Fullness disk = env_.transport->FullnessOf(progress.member.node);
-    return std::make_tuple(-static_cast<int>(disk),
-                           !env_.transport->WishOf(progress.member.node).sheds, progress.match);
-  };
-  const auto all = raft().progress();
-  for (const raft::Raft::Progress& progress : all) {
-    if (!progress.voter || !progress.active || progress.member.replica == id_) continue;
-    const auto offset = env_.transport->ClockOffset_us(progress.member.node);
-    if (!offset || !clock_.MayLead(*offset)) continue;
-    const Transport::Wish wish = env_.transport->WishOf(progress.member.node);
-    const bool sound = !wish.sheds && !env_.transport->DiskFull(progress.member.node) &&
-                       progress.match + Membership::kCaughtUpEntries >= raft().commit();
-    if (wish.stops || (only_to_sound && !sound)) continue;
-    if (best == nullptr || rank(progress) > rank(*best)) best = &progress;
-  }
-  return best != nullptr && group_.TransferLeadership(best->member.replica).ok();
-}
-
-// The replica goes on as a follower: if another member is lost, its vote may be needed.
-void Replica::FoundDamaged(const absl::Status& why) {
-  const Micros now = env_.clock->Monotonic();
-  if (stopped() || !leader() || now < next_damage_hand_over_) return;
-  next_damage_hand_over_ = now + kDamagePause_us;
-  spdlog::error("state_damaged {} replica={} reason=\"{}\"", ShownField(*this), id_,
-                std::string(why.message()));
-  StepAside();
 }
 
 // ------------------------------------------------------------------ snapshots

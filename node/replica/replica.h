@@ -213,9 +213,11 @@ class Replica final : public raft::StateMachine {
   // Call it as often. After a pause or a jump of the clock, the next command begins a reign.
   void ProlongReign();
   absl::Status TransferTo(raft::NodeId node);
-  // Hands leadership to the voter best able to lead, with space on its disk if any has. False: no
-  // voter is able. With `only_to_sound`, that voter has space, has caught up, and wants leaders.
-  bool StepAside(bool only_to_sound = false);
+  // How fit to lead a voter must be, compared with this replica. A better one must have caught up.
+  enum class Heir { kAny, kNoWorse, kBetter };
+  // Hands leadership to the fittest such voter. False: there is none.
+  bool StepAside(Heir heir);
+  bool OthersCanElect() const;  // Without this leader's vote.
   // Reading a snapshot found damage in the state here. No request fails by that, but while this
   // replica leads, no other one can get the group's state.
   void FoundDamaged(const absl::Status& why);
@@ -316,6 +318,9 @@ class Replica final : public raft::StateMachine {
   // Takes a new state, once `commit` has made its rows durable.
   void Replace(const raft::SnapshotMeta& meta, Footprint rows,
                std::function<void(storage::Done)> commit, std::function<void(absl::Status)> done);
+
+  // --- replica_leadership.cc
+  bool LetsOthersCampaign(Micros now) const;
   void HandOverIfSkewed();
 
   static constexpr Micros kHandOverPause_us = 2'000'000;
@@ -412,7 +417,8 @@ class Replica final : public raft::StateMachine {
   OwnReign reign_;
 
   GroupClock clock_{env_, &group_, machine_};
-  raft::Index shift_index_ = 0;  // Of a repair of log time that is under way. 0: none.
+  raft::Index shift_index_ = 0;         // Of a repair of log time that is under way. 0: none.
+  raft::ReplicaId handed_over_by_ = 0;  // In the last transfer to this replica.
   Micros next_hand_over_ = 0;
   Micros next_damage_hand_over_ = 0;
   Micros gathered_applied_at_ = 0;

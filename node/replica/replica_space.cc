@@ -75,7 +75,7 @@ void Replica::HandOverIfFull() {
   if (now < next_hand_over_ || !MajorityIsBelow(env_.space->fullness())) return;
   next_hand_over_ = now + kHandOverPause_us;
   spdlog::warn("disk_full {}", ShownField(*this));
-  StepAside();
+  StepAside(Heir::kNoWorse);
 }
 
 // A follower keeps the rest of its reserve, and falls behind, only while the others can do without

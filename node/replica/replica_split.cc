@@ -74,10 +74,7 @@ void Replica::CampaignAfterBirth(Micros now) {
     campaign_until_ = 0;
     return;
   }
-  clock_.RefreshIfDue(now);
-  if (leader_node() == 0 && raft().role() != raft::Role::kCandidate && clock_.MayLead(0)) {
-    group_.Campaign();
-  }
+  if (leader_node() == 0 && raft().role() != raft::Role::kCandidate) group_.Campaign();
 }
 
 }  // namespace fastpath::node
