@@ -421,6 +421,10 @@ std::vector<ConfigKey> PlacementKeys(NodeOptions& node) {
        .range = {3, 365 * 86'400},
        .scale = 1000 * kKeyMicrosPerMs,
        .help = "time until a silent replica is made anew on another node"},
+      {.name = "balance.slow_only_warns",
+       .scope = kNode,
+       .field = &node.balance.slow_only_warns,
+       .help = "if this node is slow, it only warns, and keeps its leaders and its callers"},
   };
 }
 

@@ -58,6 +58,7 @@ struct BalanceOptions {
   // All copies that this node sends for moves. Repairs are not held back.
   uint64_t bytes_per_second = 32u << 20;
   Micros replace_after = 300'000'000;  // A voter that is silent for so long is replaced.
+  bool slow_only_warns = false;
 };
 
 struct SplitOptions {

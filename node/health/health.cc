@@ -192,9 +192,12 @@ void Health::Shed() {
   }
 }
 
-bool Health::ActsAsSlow() const { return limping_.verdict().has_value(); }
+bool Health::ActsAsSlow() const {
+  return limping_.verdict() && !env_.options->balance.slow_only_warns;
+}
 
 std::string Health::FateOfLeaders() const {
+  if (!ActsAsSlow()) return "That moves no leader, because balance.slow_only_warns is set";
   if (kept_groups_ == 0) return "It gives its leaders away";
   return absl::StrCat("It still leads ", kept_groups_, " group(s), because no better node can");
 }
@@ -303,7 +306,7 @@ std::string Health::WhyYields(const Reach& reach) const {
     return as_good(entry) && !entry.second.said.limps();
   };
   // A slow disk does not slow the gateway.
-  if (limping_.acute() && limping_.verdict()->cause != Limping::Cause::kDisk &&
+  if (ActsAsSlow() && limping_.acute() && limping_.verdict()->cause != Limping::Cause::kDisk &&
       std::ranges::any_of(pings_.peers(), quicker)) {
     return "this node " + Warning();
   }
