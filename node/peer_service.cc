@@ -38,8 +38,7 @@ void PeerService::Serve(raft::NodeId from, const peer::Call& call, Answerer answ
       return parts_.meta->Report(from, call.report(),
                                  WithGrants(from, call.report(), std::move(answer)));
     case peer::Call::kPing:
-      parts_.health->Take(from, call.ping());
-      return std::move(answer)(peer::Answer());
+      return std::move(answer)(parts_.health->Take(from, call.ping()));
     case peer::Call::kAudit:
       return parts_.key_admin->Record(call.audit(), std::move(answer));
     case peer::Call::kAddReplica:

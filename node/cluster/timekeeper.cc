@@ -19,6 +19,7 @@ namespace {
 constexpr Micros kTimeLookPause_us = 500'000;
 constexpr Micros kAlarmAfter_us = 3'000'000;
 constexpr Micros kBelieveFor_us = 10'000'000;
+constexpr Micros kLateMessages_us = 2'000'000;
 constexpr char kClockAdvice[] = "See 'Wrong clocks' in the runbook (RUNBOOK.md)";
 
 std::string OwnClockWarning(const Timekeeper::Distances& distances) {
@@ -42,6 +43,13 @@ std::string BehindWarning(const Timekeeper::Distances& distances) {
                       " behind the clocks. Either the clocks have jumped ahead, or items expire "
                       "that much too late. ",
                       kClockAdvice);
+}
+
+std::string LatenessWarning(const HeardClock& latest) {
+  if (latest.doubt_us <= kLateMessages_us) return "";
+  return absl::StrCat("has a narrow or congested link to node ", latest.node, ": messages are ",
+                      DistanceInWords(latest.doubt_us),
+                      " late. See 'A slow node' in the runbook (RUNBOOK.md)");
 }
 
 }  // namespace
@@ -73,6 +81,7 @@ void Timekeeper::Tick() {
   SpreadShift();
   const Distances distances = Measure();
   own_.Update(OwnClockWarning(distances), now);
+  late_.Update(LatenessWarning(env_.transport->MostDoubtedClock()), now);
   ahead_.Update(AheadWarning(distances), now);
   behind_.Update(BehindWarning(distances), now);
 }
@@ -113,7 +122,8 @@ void Timekeeper::SpreadShift() {
 
 Timekeeper::Distances Timekeeper::Measure() const {
   std::vector<int64_t> offsets;
-  for (const HeardClock& clock : env_.transport->HeardClocks()) offsets.push_back(clock.offset_us);
+  for (const HeardClock& clock : env_.transport->HeardClocks())
+    offsets.push_back(clock.proven_us());
   Distances distances{.own_us = -MedianWall(std::move(offsets)),
                       .shift_s = reporter_->shift().seconds()};
   for (const auto& [group, replica] : shard_->replicas()) {
@@ -129,6 +139,7 @@ Timekeeper::Distances Timekeeper::Measure() const {
 void Timekeeper::Describe(api::StatusResult& status) const {
   const Distances distances = Measure();
   own_.AddTo(status, OwnClockWarning(distances));
+  late_.AddTo(status, LatenessWarning(env_.transport->MostDoubtedClock()));
   ahead_.AddTo(status, AheadWarning(distances));
   behind_.AddTo(status, BehindWarning(distances));
 }

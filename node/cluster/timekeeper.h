@@ -58,6 +58,7 @@ class Timekeeper {
   Micros believes_until_ = 0;       // Other nodes may not have heard of that repair before.
   Micros next_look_ = 0;
   Alarm own_{"clock_off"};
+  Alarm late_{"messages_late"};
   Alarm ahead_{"log_time_ahead"};
   Alarm behind_{"log_time_behind"};
 };

@@ -34,7 +34,7 @@ class Health {
   Health(const Environment& environment, Parts parts);
 
   void Tick();  // At each quick tick.
-  void Take(raft::NodeId from, const peer::Ping& ping) { pings_.Take(from, ping); }
+  peer::Answer Take(raft::NodeId from, const peer::Ping& ping) { return pings_.Take(from, ping); }
   // For how long each node's client port has not answered this node's gateway.
   void Probed(std::map<uint32_t, Micros> silent_us) { silent_us_ = std::move(silent_us); }
   void AwaitGateway();  // The node's gateway starts, and must show that it serves.

@@ -74,6 +74,7 @@ void Pings::Round(const std::map<raft::NodeId, bool>& voters, bool to_all) {
   }
   for (const auto& [node, peer] : peers_) {
     if (voters.contains(node) || (new_second && to_all)) Send(node, peer, linked);
+    if (!voters.contains(node) && !to_all) env_.transport->BoundClock(node, 0, now);
   }
 }
 
@@ -93,7 +94,9 @@ void Pings::Send(raft::NodeId to, const Peer& peer, const std::vector<raft::Node
   fill_(to, ping);
   env_.transport->Call(to, std::move(call), kPingTimeout_us,
                        lifetime_.Guard([this, to, now](const absl::StatusOr<peer::Answer>& answer) {
-                         if (answer.ok()) Answered(to, now);
+                         if (!answer.ok()) return;
+                         env_.transport->BoundClock(to, answer->wall_us(), now);
+                         Answered(to, now);
                        }));
 }
 
@@ -108,7 +111,7 @@ void Pings::Answered(raft::NodeId from, Micros sent_at) {
   peer.shortest_us[0] = std::min(peer.shortest_us[0], trip);
 }
 
-void Pings::Take(raft::NodeId from, const peer::Ping& ping) {
+peer::Answer Pings::Take(raft::NodeId from, const peer::Ping& ping) {
   const Micros now = env_.clock->Monotonic();
   Peer& peer = peers_[from];
   const Micros known = peer.said.boot() == ping.boot() ? AbandonedThrough(peer, now) : 0;
@@ -118,6 +121,9 @@ void Pings::Take(raft::NodeId from, const peer::Ping& ping) {
   if (ping.your_boot() == env_.transport->boot()) {
     abandoned_us_ = std::max(abandoned_us_, TimeInPing(ping.your_abandoned_us()));
   }
+  peer::Answer answer;
+  answer.set_wall_us(static_cast<uint64_t>(env_.clock->Wall()));
+  return answer;
 }
 
 bool Pings::MayBeAbandoned(const api::Caller& caller, Micros now) const {

@@ -45,7 +45,7 @@ class Pings {
   // Call it once a period. The keys of `voters` vote in a group with this node. With `to_all`, the
   // other nodes get a ping each second.
   void Round(const std::map<raft::NodeId, bool>& voters, bool to_all);
-  void Take(raft::NodeId from, const peer::Ping& ping);
+  peer::Answer Take(raft::NodeId from, const peer::Ping& ping);
 
   const std::map<raft::NodeId, Peer>& peers() const { return peers_; }
   bool Fresh(const Peer& peer) const;  // Its last ping still tells its state.

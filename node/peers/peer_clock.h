@@ -1,7 +1,10 @@
 // Estimates another node's wall clock from the times in its frames (node/DESIGN.md "Clocks").
 //
 // A late frame looks like a clock that is behind, and no frame can be early. So the least delayed
-// recent frame gives the best estimate. Pure: the caller reads the clocks. One owner at a time.
+// recent frame gives the best estimate. If all frames are late, as on a narrow link, only an answer
+// to our own call shows that the clock may be further on.
+//
+// Pure: the caller reads the clocks. One owner at a time.
 #pragma once
 
 #include <algorithm>
@@ -22,6 +25,7 @@ class PeerClock {
     const int64_t ahead_us = wall_us - now;
     if (restarted_ || wall_us < last_wall_us_ - kStepBack_us) {
       current_us_ = previous_us_ = ahead_us;
+      at_most_us_.reset();
       age_ = 0;
     } else if (age_ += std::min(now - last_arrival_, kGapLimit_us); age_ >= kPeriod_us) {
       previous_us_ = *current_us_;
@@ -44,6 +48,13 @@ class PeerClock {
     return std::max(*current_us_, previous_us_);
   }
 
+  // The clock is at most so far ahead of our monotonic one. Nothing: that is no longer checked.
+  void Bound(std::optional<int64_t> ahead_us) { at_most_us_ = ahead_us; }
+  // The clock may be so much further on than ahead_us(), which must have a value.
+  int64_t doubt_us() const {
+    return at_most_us_ ? std::max<int64_t>(*at_most_us_ - *ahead_us(), 0) : 0;
+  }
+
  private:
   // Delay keeps the order of frames. If their times fall by more than this, the clock was set back.
   static constexpr int64_t kStepBack_us = 100'000;
@@ -53,6 +64,7 @@ class PeerClock {
   std::optional<int64_t> current_us_;  // The highest value of this period,
   int64_t previous_us_ = 0;            // and of the one before.
   Micros age_ = 0;                     // Of this period.
+  std::optional<int64_t> at_most_us_;
   int64_t last_wall_us_ = 0;
   Micros last_arrival_ = 0;
   bool restarted_ = true;

@@ -22,6 +22,7 @@ namespace {
 constexpr size_t kSessionLimit = 1024;
 constexpr size_t kUsualCallBytes = 4096;  // Such a call is parsed on the stack.
 constexpr Micros kGreetingTimeout_us = 5'000'000;
+constexpr Micros kSlowFrame_us = 10'000'000;  // A large frame may take so long on a narrow link.
 // Of what a refused caller says about itself, messages repeat only so much.
 constexpr size_t kShownIdBytes = 16;
 constexpr size_t kShownAddressBytes = 260;
@@ -208,7 +209,15 @@ std::optional<HeardClock> Transport::ClockOf(raft::NodeId node) {
   }
   const std::optional<int64_t> offset_us = ClockOffset_us(node);
   if (!offset_us) return std::nullopt;
-  return HeardClock{*offset_us, peers_.at(node).jump_us};
+  const Peer& peer = peers_.at(node);
+  return HeardClock{*offset_us, peer.jump_us, peer.clock.doubt_us(), node};
+}
+
+void Transport::BoundClock(raft::NodeId node, uint64_t wall_us, Micros asked_at) {
+  const auto found = peers_.find(node);
+  if (found == peers_.end()) return;
+  if (wall_us == 0 || wall_us > kWallLimit_us) return found->second.clock.Bound(std::nullopt);
+  found->second.clock.Bound(static_cast<int64_t>(wall_us) - asked_at);
 }
 
 std::vector<HeardClock> Transport::HeardClocks() {
@@ -219,6 +228,15 @@ std::vector<HeardClock> Transport::HeardClocks() {
     if (const auto clock = ClockOf(node)) clocks.push_back(*clock);
   }
   return clocks;
+}
+
+HeardClock Transport::MostDoubtedClock() {
+  HeardClock most;
+  for (const auto& [node, peer] : peers_) {
+    if (clock_->Monotonic() - peer.heard_at > kSlowFrame_us) continue;
+    if (const auto clock = ClockOf(node); clock && clock->doubt_us > most.doubt_us) most = *clock;
+  }
+  return most;
 }
 
 uint32_t Transport::CommandVersion(raft::NodeId node) const {

@@ -136,6 +136,9 @@ class Transport final : public raft::Transport {
   std::optional<HeardClock> ClockOf(raft::NodeId node);
   // The clocks of this node and of those that it talks with now.
   std::vector<HeardClock> HeardClocks();
+  // The node's clock showed `wall_us` after our monotonic time `asked_at`. 0 ends that bound.
+  void BoundClock(raft::NodeId node, uint64_t wall_us, Micros asked_at);
+  HeardClock MostDoubtedClock();  // Of the nodes that were heard lately.
   ClockJump& own_jump() { return jump_; }
 
   uint64_t boot() const { return watch_.boot; }  // See Watch.

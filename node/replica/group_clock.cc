@@ -38,8 +38,10 @@ void GroupClock::Refresh(Micros now) const {
   const std::vector<raft::Member>& voters = group_->raft().configuration().voters;
   std::vector<int64_t> walls;  // Each is relative to our wall clock.
   std::vector<int64_t> steady;
+  std::vector<int64_t> proven;
   const auto add = [&](const HeardClock& clock) {
     walls.push_back(clock.offset_us);
+    proven.push_back(clock.proven_us());
     steady.push_back(clock.offset_us - std::max<int64_t>(clock.jump_us, 0));
   };
   for (const raft::Member& member : voters) {
@@ -53,6 +55,7 @@ void GroupClock::Refresh(Micros now) const {
   if (walls.empty()) add(*env_.transport->ClockOf(env_.identity->node));
   const int64_t own_ahead_us = env_.clock->Wall() - now;
   median_ahead_us_ = own_ahead_us + fastpath::MedianWall(walls);
+  proven_ahead_us_ = own_ahead_us + fastpath::MedianWall(std::move(proven));
   cautious_ahead_us_ = own_ahead_us + CautiousMedian(std::move(walls), voters.size());
   steady_ahead_us_ = own_ahead_us + CautiousMedian(std::move(steady), voters.size());
 }
@@ -75,7 +78,7 @@ partition::Stamp GroupClock::MedianWall() const {
 
 int64_t GroupClock::Ahead_us() const {
   const auto log_now = static_cast<int64_t>(Now());  // This refreshes the median.
-  return log_now - env_.clock->Monotonic() - median_ahead_us_;
+  return log_now - env_.clock->Monotonic() - proven_ahead_us_;
 }
 
 bool GroupClock::RefusesJump() const {
@@ -84,7 +87,7 @@ bool GroupClock::RefusesJump() const {
 }
 
 int64_t GroupClock::OwnOffset_us() const {
-  return env_.clock->Wall() - env_.clock->Monotonic() - median_ahead_us_;
+  return env_.clock->Wall() - env_.clock->Monotonic() - proven_ahead_us_;
 }
 
 bool GroupClock::MayLead(int64_t offset_us) const {
@@ -92,8 +95,8 @@ bool GroupClock::MayLead(int64_t offset_us) const {
 }
 
 bool GroupClock::IsOff(raft::NodeId node) const {
-  const auto offset = env_.transport->ClockOffset_us(node);
-  return offset && !MayLead(*offset);
+  const auto clock = env_.transport->ClockOf(node);
+  return node != env_.identity->node && clock && !MayLead(clock->proven_us());
 }
 
 void GroupClock::ObserveApplied() {

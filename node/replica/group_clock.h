@@ -62,6 +62,9 @@ class GroupClock {
   mutable int64_t median_ahead_us_ = 0;
   mutable int64_t cautious_ahead_us_ = 0;  // The same if unknown clocks count as the earliest.
   mutable int64_t steady_ahead_us_ = 0;    // The cautious one without the clocks' forward jumps.
+  // The median without differences that late messages explain. It judges clocks, and stamps
+  // nothing.
+  mutable int64_t proven_ahead_us_ = 0;
   mutable Micros due_ = INT64_MIN;
 };
 
