@@ -58,6 +58,18 @@ void GroupClock::Refresh(Micros now) const {
   proven_ahead_us_ = own_ahead_us + fastpath::MedianWall(std::move(proven));
   cautious_ahead_us_ = own_ahead_us + CautiousMedian(std::move(walls), voters.size());
   steady_ahead_us_ = own_ahead_us + CautiousMedian(std::move(steady), voters.size());
+  if (env_.options->dev) FollowOwnClock(now);
+}
+
+// The monotonic clock of a laptop's virtual machine stands still while it sleeps.
+void GroupClock::FollowOwnClock(Micros now) const {
+  due_ = now + kUnsureClockAge_us;
+  const int64_t wall_us = env_.clock->Wall();  // First, or a pause here would look like a step.
+  steady_ahead_us_ = wall_us - env_.clock->Monotonic();
+  const int64_t target = Target(now);
+  if (target - static_cast<int64_t>(log_clock_.Now(now, target)) > ClockJump::kStep_us) {
+    log_clock_.BecomeLeader(now, target);
+  }
 }
 
 int64_t GroupClock::Target(Micros now) const {

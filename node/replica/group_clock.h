@@ -48,6 +48,7 @@ class GroupClock {
 
  private:
   void Refresh(Micros now) const;
+  void FollowOwnClock(Micros now) const;  // Only forward.
   // The time that log time follows: the cautious median of the steady clocks, plus the shift.
   int64_t Target(Micros now) const;
   // The last applied stamp, or the later one to which a repair has moved log time.
@@ -56,7 +57,7 @@ class GroupClock {
   const Environment& env_;
   const raft::Group* const group_;
   const std::unique_ptr<partition::StateMachine>& machine_;
-  LogClock log_clock_;
+  mutable LogClock log_clock_;
   // The median wall clock minus our monotonic one, so that a jump of our wall
   // clock does not move it. Looked up again at use, if it is old.
   mutable int64_t median_ahead_us_ = 0;
