@@ -31,6 +31,12 @@ std::string Advertised(const std::string& told, const std::string& bound) {
   return told.empty() ? bound : told;
 }
 
+// A node without replicas still gives the map to clients.
+uint32_t VersionToPassOn(const api::Map& map) {
+  const auto has_split = [](const api::GroupDescriptor& group) { return group.splits() != 0; };
+  return std::ranges::any_of(map.groups(), has_split) ? partition::kSplitVersion : 0;
+}
+
 }  // namespace
 
 Node::Node(NodeOptions options, Ports ports, Callbacks callbacks)
@@ -112,7 +118,9 @@ void Node::Start() {
           .fullness = [this] { return space_ != nullptr ? space_->fullness() : Fullness::kRoom; },
           .required_version =
               [this](raft::NodeId node) {
-                return shard_ == nullptr ? 0 : shard_->RequiredVersion(node);
+                return shard_ == nullptr ? 0
+                                         : std::max(shard_->RequiredVersion(node),
+                                                    VersionToPassOn(directory_->Base()));
               },
           .is_removed = [this](raft::NodeId node) { return directory_->IsRemoved(node); },
           .removed =

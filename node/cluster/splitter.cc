@@ -141,6 +141,7 @@ bool Splitter::TakePostponements(Replica& meta, const peer::Report& report) {
 
 // A node without replicas counts too, since it passes maps to clients. A silent node may not have
 // told this leader its version, but a group has a version only if all its members know it.
+// An empty node that is switched off does not count: after a split, no older program is admitted.
 std::string Splitter::OldNodes(const api::Map& map) const {
   for (const api::Node& node : map.nodes()) {
     const uint32_t version = census_->VersionOf(node.id());
@@ -150,6 +151,8 @@ std::string Splitter::OldNodes(const api::Map& map) const {
              partition::HasMemberOn(group, node.id());
     };
     if (version == 0 && std::ranges::any_of(map.groups(), vouches)) continue;
+    const bool off = version == 0 && census_->Complete(map) && !census_->Live(node.id());
+    if (off && !partition::HasReplicas(map, node.id())) continue;
     if (partition::IsReplaced(map, node)) continue;
     return absl::StrCat("node ", node.id(), " has not told command version ",
                         partition::kSplitVersion, "; upgrade and start it, or remove it");
@@ -205,6 +208,10 @@ void Splitter::Drive(Replica& meta) {
   next_second_ = std::max(next_second_, now - kSplitterSecond_us / 2) + kSplitterSecond_us;
   Observe(map);
   Plan(meta);
+  if (!held_back_.empty() || !meta.machine()->placement().splits.empty()) {
+    const std::string old = OldNodes(map);
+    if (!old.empty()) env_.failing->Failed("split", FailingJobs::kNoGroup, old);
+  }
   Metrics::Splits& shown = env_.metrics->splits = {};
   shown.pending = meta.machine()->placement().splits.size() + held_back_.size();
   for (const auto& group : unsplit_) ++shown.unsplit[group.cause()];
