@@ -209,6 +209,7 @@ class Process {
   // Peers refuse a node that claims a lower version than its groups have.
   void HoldVersion() {
     if (*held_version_ == 0) return;
+    config_.node.held_version = *held_version_;
     uint32_t& version = config_.node.command_version;
     version = std::min(version, std::max(*held_version_, VersionOfStore(config_.data)));
     spdlog::info("version_held asked={} version={}", *held_version_, version);
@@ -254,6 +255,10 @@ class Process {
       executor_.Stop();
     };
     callbacks.removed = [this] { Removed(); };
+    callbacks.hold = [this](uint32_t version) {
+      held_version_ = version;
+      return WriteHeldVersion(config_.data, version);
+    };
     callbacks.keys = [this](std::shared_ptr<const auth::Keys> keys) {
       const std::lock_guard lock(keys_mutex_);
       keys_ = std::move(keys);
@@ -542,7 +547,7 @@ class Process {
   const std::vector<std::string> arguments_;
   const dev::Trial* const trial_ = nullptr;  // Null, except in `fastpathd dev`.
   CrashFile crashes_;
-  const absl::StatusOr<uint32_t> held_version_ = ReadHeldVersion(config_.data);
+  absl::StatusOr<uint32_t> held_version_ = ReadHeldVersion(config_.data);
   NodeTls tls_{config_};
   const absl::StatusOr<client::backup::Storage> backup_storage_ = OpenBackupStorage(config_);
   SystemClock clock_;

@@ -396,7 +396,21 @@ void Node::Join() {
   joiner_->Ask();
 }
 
+// A lost volume takes its HOLD_VERSION with it. The other nodes learn this node's version only
+// after it has joined.
+absl::Status Node::InheritHold(uint32_t version) {
+  if (version == 0 || version > options_.command_version || options_.held_version != 0) {
+    return absl::OkStatus();
+  }
+  spdlog::info("version_hold_inherited version={}", version);
+  options_.command_version = options_.held_version = version;
+  transport_->SayCommandVersion(version);
+  return callbacks_.hold ? callbacks_.hold(version) : absl::OkStatus();
+}
+
 void Node::Joined(const peer::JoinResult& result) {
+  if (absl::Status held = InheritHold(result.held_version()); !held.ok())
+    return Fail(std::move(held));
   identity_.cluster_id = result.cluster_id();
   identity_.node = result.node();
   self_.set_id(result.node());

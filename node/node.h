@@ -81,6 +81,8 @@ class Node {
     // These may be null, and may be called more than once.
     std::function<void()> removed;  // The cluster has removed this node for good.
     std::function<void()> restart;  // An operator asks for it.
+    // Makes the hold durable that the node has inherited by joining.
+    std::function<absl::Status(uint32_t version)> hold;
     // The keys that this node accepts from now on; first before `ready`.
     std::function<void(std::shared_ptr<const auth::Keys>)> keys;
     // Finds out whether the node would start again, and answers once, on the node's executor.
@@ -172,6 +174,7 @@ class Node {
   void Describe(api::StatusResult& status) const;
   void Bootstrap();
   void Join();
+  absl::Status InheritHold(uint32_t version);
   void Joined(const peer::JoinResult& result);
   // Writes and flushes, then calls `then`.
   void Store(storage::WriteBatch batch, std::function<void()> then);
@@ -191,7 +194,7 @@ class Node {
   void Drain(Micros give_up, Micros led_at);
   uint32_t IdOf(raft::GroupId group) const;
 
-  const NodeOptions options_;
+  NodeOptions options_;  // Only InheritHold changes them.
   const Ports ports_;
   Callbacks callbacks_;
   Identity identity_;

@@ -64,6 +64,21 @@ bool ClaimsAnotherRow(const api::Node& node, const api::Map& map) {
   });
 }
 
+// Names a node for whose version the moves wait, as the end of a sentence.
+std::string OddVersionInWords(const partition::StateMachine& meta, const Census& census) {
+  for (const api::Node& node : meta.map().nodes()) {
+    const uint32_t version = census.VersionOf(node.id());
+    if (!census.Live(node.id()) || version == meta.version()) continue;
+    return absl::StrCat(
+        ", but node ", node.id(), " has command version ", version, " and the cluster ",
+        meta.version(),
+        version < meta.version()
+            ? ". Upgrade that node, and end its hold"
+            : ". Finish the upgrade, or during a hold restart that node with HOLD_VERSION");
+  }
+  return "";
+}
+
 }  // namespace
 
 MetaDriver::MetaDriver(const Environment& environment, Shard* shard, Directory* directory)
@@ -122,6 +137,8 @@ void MetaDriver::Join(const peer::Join& join, Answerer answer) {
           *reply.mutable_join()->mutable_map() = directory_->Compose();
           reply.mutable_join()->set_node(static_cast<uint32_t>(proposed.outcome->id()));
           reply.mutable_join()->set_cluster_id(env_.identity->cluster_id);
+          const uint32_t held = env_.options->held_version;  // The cluster may have passed it.
+          if (held == env_.options->command_version) reply.mutable_join()->set_held_version(held);
         }
         std::move(answer)(std::move(reply));
       }));
@@ -388,6 +405,7 @@ api::ClusterResult MetaDriver::Describe(const Replica& meta,
                                         const placement::Layout& layout) const {
   api::ClusterResult result =
       Overview(layout, *census_, {mover_->Overhead(), env_.options->balance.bytes_per_second});
+  result.mutable_waits_for()->append(OddVersionInWords(*meta.machine(), *census_));
   *result.mutable_splits() = SplitsOf(meta);
   splitter_->Describe(meta, result);
   return result;

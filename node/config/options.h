@@ -120,6 +120,7 @@ struct NodeOptions {
   bool require_keys = false;                      // Also while the cluster does not.
   // The highest command version that this program applies. Tests of upgrades lower it.
   uint32_t command_version = partition::kCommandVersion;
+  uint32_t held_version = 0;          // As in the file HOLD_VERSION. 0: there is none.
   Micros scan_quiet = kScanQuiet_us;  // Tests lower it.
   // From this build's crashes during apply, by cluster id. A recovered cluster reuses indexes.
   std::map<std::string, partition::Suspects> suspects;

@@ -1,8 +1,12 @@
 #include "node/io/version_hold.h"
 
+#include <fcntl.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <algorithm>
+#include <cerrno>
+#include <cstdio>
 #include <utility>
 
 #include "absl/strings/numbers.h"
@@ -23,6 +27,20 @@ absl::StatusOr<uint32_t> ReadHeldVersion(const std::string& data) {
   if (absl::SimpleAtoi(*text, &version) && version >= partition::kFirstVersion) return version;
   return absl::InvalidArgumentError(
       path + " must contain only a command version, as `fastpathd --version` prints it");
+}
+
+absl::Status WriteHeldVersion(const std::string& data, uint32_t version) {
+  const std::string path = data + "/HOLD_VERSION", draft = path + ".new";
+  const int folder = open(data.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  const int file = open(draft.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
+  const bool written = folder >= 0 && file >= 0 && dprintf(file, "%u\n", version) > 0 &&
+                       fsync(file) == 0 && std::rename(draft.c_str(), path.c_str()) == 0 &&
+                       fsync(folder) == 0;
+  const int error = errno;
+  for (const int descriptor : {folder, file}) {
+    if (descriptor >= 0) close(descriptor);
+  }
+  return written ? absl::OkStatus() : absl::ErrnoToStatus(error, "cannot write " + path);
 }
 
 uint32_t VersionOfStore(const std::string& data) {

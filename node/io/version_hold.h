@@ -14,6 +14,8 @@ namespace fastpath::node {
 
 // 0: there is no such file. A file that names no version is an error, since an upgrade is final.
 absl::StatusOr<uint32_t> ReadHeldVersion(const std::string& data);
+// The file is durable afterwards. A crash leaves all of it or nothing.
+absl::Status WriteHeldVersion(const std::string& data, uint32_t version);
 
 // The highest command version of the groups in a store that is not open. 0: none can be read.
 uint32_t VersionOfStore(const std::string& data);

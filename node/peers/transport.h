@@ -147,6 +147,7 @@ class Transport final : public raft::Transport {
 
   // As the node last said; 0: it said none.
   uint32_t CommandVersion(raft::NodeId node) const;
+  void SayCommandVersion(uint32_t version) { command_version_ = version; }  // In later handshakes.
 
   bool Hears(raft::NodeId node) const;  // It has not been silent for Watch::silence.
 
@@ -255,7 +256,7 @@ class Transport final : public raft::Transport {
   Network* network_;
   const Identity* identity_;
   const Limits limits_;
-  const uint32_t command_version_;
+  uint32_t command_version_;
   Watch watch_;
   Micros next_beat_ = 0;
   Wish wish_{.burden = Burden::kStarting};
