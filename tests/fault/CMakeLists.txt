@@ -67,7 +67,8 @@ fastpath_cluster_suite(fault_sick)
 set_tests_properties(fault_sick PROPERTIES TIMEOUT 600 LABELS "slow;rocksdb" ENVIRONMENT
   "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/support")
 if(NOT FASTPATH_SANITIZE)
-  set_property(TEST fault_sick APPEND PROPERTY ENVIRONMENT "FASTPATH_SHIM=$<TARGET_FILE:fastpath_disk_shim>")
+  set_property(TEST fault_sick APPEND PROPERTY ENVIRONMENT "FASTPATH_SHIM=$<TARGET_FILE:fastpath_disk_shim>"
+               "FASTPATH_SHIFTED_CLOCK=$<TARGET_FILE:release_shifted_clock>")
 endif()
 
 foreach(suite crashes poison blocked_log held_version)

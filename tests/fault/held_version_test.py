@@ -5,6 +5,7 @@ import itertools
 import json
 import os
 import pathlib
+import shutil
 import subprocess
 import threading
 import time
@@ -62,7 +63,12 @@ class HeldVersion(WithNodes):
         other = self.add()
         self.add()
         node.wait_for_cluster(3)
+        for joined in self.nodes[1:]:
+            (joined.data / "HOLD_VERSION").unlink()
+            joined.end()
+            joined.start()
         node.expect_warnings("nodes 2, 3 did not start with the same HOLD_VERSION")
+        eventually("the moves say why they wait", lambda: "but node 2 has command version" in node.run("cluster", "status").stdout)
         self.assertEqual(self.versions(), {RELEASED_VERSION})
 
         hold.unlink()
@@ -77,6 +83,27 @@ class HeldVersion(WithNodes):
         node.end()
         node.start()
         other.expect_warnings("node 1 cannot hold a command version that the cluster has passed")
+
+    def test_a_node_with_a_lost_volume_inherits_the_hold(self):
+        for number in (1, 2, 3):
+            (self.here / f"private_node{number}").mkdir()
+            (self.here / f"private_node{number}/HOLD_VERSION").write_text(f"{RELEASED_VERSION}\n")
+        first, lost = self.start_three(groups=1), self.nodes[2]
+        lost.kill()
+        shutil.rmtree(lost.data)
+        lost.start()
+        first.fastpath("--timeout", "60", "cluster", "remove", "3")
+        first.expect_warnings()
+        self.assertEqual((lost.data / "HOLD_VERSION").read_text(), f"{RELEASED_VERSION}\n")
+        self.assertEqual([replica["command_version"] for replica in lost.status()["replicas"]], [RELEASED_VERSION] * 2)
+
+    def test_a_drained_node_that_is_off_blocks_no_split_after_a_restart(self):
+        first, drained = (self.add("--groups=1", settings="replication_factor = 1\n") for _ in range(2))
+        first.fastpath("--timeout", "60", "cluster", "drain", "2")
+        drained.end()
+        first.end()
+        first.start()
+        first.fastpath("--timeout", "60", "cluster", "split", "1")
 
     @contextlib.contextmanager
     def writing(self):

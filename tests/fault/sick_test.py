@@ -1,9 +1,11 @@
-"""Real nodes with a slow disk, a starved processor, a slow link or a blocked client port."""
+"""Real nodes with a slow disk, a starved processor, a slow link, a wrong clock or a blocked client port."""
 
 import contextlib
 import json
+import math
 import os
 import pathlib
+import re
 import signal
 import socket
 import threading
@@ -15,13 +17,15 @@ from node import Node, eventually, folder, free_ports
 
 BIN = pathlib.Path(os.environ["FASTPATH_BIN"])
 SHIM = os.environ.get("FASTPATH_SHIM")  # Sanitizers allow no preloaded library.
+SHIFTED_CLOCK = os.environ.get("FASTPATH_SHIFTED_CLOCK")
 
 
 class Port:
-    """A proxy in front of a node's port. It can delay all bytes, or hold them."""
+    """A proxy in front of a node's port. It can delay all bytes, limit their rate on each connection, or hold them."""
 
     def __init__(self):
         self.target, self.delay_s, self.open = 0, 0.0, threading.Event()
+        self.bytes_per_s = math.inf
         self.open.set()
         self.listener = socket.create_server(("127.0.0.1", free_ports(1)))
         self.address = f"127.0.0.1:{self.listener.getsockname()[1]}"
@@ -41,8 +45,8 @@ class Port:
     def carry(self, source, sink):
         with contextlib.suppress(OSError), source:
             sink.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            while data := source.recv(1 << 20):
-                time.sleep(self.delay_s)
+            while data := source.recv(int(min(1 << 20, self.bytes_per_s / 20))):
+                time.sleep(self.delay_s + len(data) / self.bytes_per_s)
                 self.open.wait()
                 sink.sendall(data)
             sink.shutdown(socket.SHUT_RDWR)
@@ -63,18 +67,20 @@ class SickNode(Node):
     def leads(self):
         return any(replica["role"] == "leader" for replica in json.loads(self.ask("/status")[1])["replicas"])
 
-    def put(self):
-        body = json.dumps(dict(TableName="things", Item=dict(k=dict(S=os.urandom(4).hex()))))
+    def put(self, size=0):
+        body = json.dumps(dict(TableName="things", Item=dict(k=dict(S=os.urandom(4).hex()), v=dict(S="x" * size))))
         return self.ask("/", 3, "POST", body, {"X-Amz-Target": "DynamoDB_20120810.PutItem"})[0]
 
 
 class Sick(unittest.TestCase):
-    def start(self, others=2):
+    def start(self, others=2, settings="", skews_s=None):
         here = self.enterContext(folder())
-        self.sick = self.other = SickNode(here / "node1")
+        (here / "node1.toml").write_text(settings)
+        self.sick = self.other = SickNode(here / "node1", "--config", here / "node1.toml")
         self.addCleanup(self.sick.kill)
         for number in range(others):
-            self.other = Node(BIN, here / f"node{number + 2}", "--insecure-no-auth", "--seed", self.sick.address("peer"))
+            clock = dict(LD_PRELOAD=SHIFTED_CLOCK, RELEASE_CLOCK_SHIFT_S=str(skews_s[number])) if skews_s else {}
+            self.other = Node(BIN, here / f"node{number + 2}", "--insecure-no-auth", "--seed", self.sick.address("peer"), **clock)
             self.addCleanup(self.other.kill)
         self.other.wait_for_cluster(others + 1)
         self.other.fastpath("table", "create", "things", "--partition-key", "k:S")
@@ -101,10 +107,40 @@ class Sick(unittest.TestCase):
         eventually("the metric", lambda: f'fastpath_node_slow{{cause="{cause}"}} 1' in self.sick.ask("/metrics")[1])
 
     @unittest.skipUnless(SHIM, "sanitizers allow no preloaded library")
-    def test_slow_disk(self):
+    def test_leaders_leave_a_slow_disk_even_for_barred_nodes(self):
         self.start()
+        self.other.fastpath("--timeout", "60", "cluster", "leaders", "off", "2", "3")
         self.sick.disk.write_text("slow 500")
         self.expect_left("disk")
+
+    @effort.only_long
+    @unittest.skipUnless(SHIM, "sanitizers allow no preloaded library")
+    def test_with_the_key_a_slow_disk_only_warns(self):
+        self.start(settings="balance.slow_only_warns = true")
+        self.other.fastpath("--timeout", "60", "cluster", "leaders", "off", "2", "3")
+        self.sick.disk.write_text("slow 300")
+        self.expect_warning("has a slow disk")
+        self.assertIn("balance.slow_only_warns is set", self.sick.ask("/status")[1])
+        eventually("it leads", self.sick.leads)
+
+    @unittest.skipUnless(SHIFTED_CLOCK, "sanitizers allow no preloaded library")
+    def test_two_skewed_nodes_elect_leaders(self):
+        self.start(skews_s=(-1, 1))
+        eventually("both clocks are named", lambda: self.other.run("cluster", "status").stdout.count("has a clock") == 2, interval_s=1)
+        self.sick.kill()
+        self.other.fastpath("--timeout", "60", "table", "create", "in_all_groups", "--partition-key", "k:S")
+        eventually("it serves", lambda: self.other.ask("/health")[0] == 200 and SickNode.put(self.other) == 200)
+
+    @effort.only_long
+    def test_a_narrow_link_is_no_wrong_clock(self):
+        self.start()
+        self.sick.proxies["peer"].bytes_per_s = 62_500  # 1 Mbit/s from two nodes.
+        self.repeat(lambda: SickNode.put(self.other, 12_000))
+
+        def named():
+            self.assertNotIn("clock_off", self.sick.log())
+            return re.search(r"congested link to node \d: messages are \d\d", self.other.run("cluster", "status").stdout)
+        eventually("ten seconds of delay are named", named, timeout_s=180, interval_s=1)
 
     @effort.only_long
     def test_starved_processor(self):

@@ -40,6 +40,9 @@ add_test(NAME node_dev COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOUR
 add_test(NAME node_grace COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/grace_test.py)
 set_tests_properties(node_dev node_grace PROPERTIES TIMEOUT 300 LABELS "slow;rocksdb"
                      ENVIRONMENT "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>")
+if(NOT FASTPATH_SANITIZE)
+  set_property(TEST node_dev APPEND PROPERTY ENVIRONMENT "FASTPATH_SHIFTED_CLOCK=$<TARGET_FILE:release_shifted_clock>")
+endif()
 
 fastpath_needs(node_console node_console_work PACKAGES javascript browser)
 fastpath_needs(node_dev PACKAGES system)

@@ -268,6 +268,31 @@ class Use(Case):
         self.assertEqual(contents(self.tmp), {})
 
 
+class Sleep(Case):
+    @unittest.skipUnless("FASTPATH_SHIFTED_CLOCK" in os.environ, "sanitizers allow no preloaded library")
+    def test_items_expire_by_a_clock_that_has_stepped_forward(self) -> None:
+        shift = self.here / "shift"
+        self.variables.update(LD_PRELOAD=os.environ["FASTPATH_SHIFTED_CLOCK"], RELEASE_CLOCK_SHIFT_S=str(shift))
+        dev = self.dev()
+        sdk = dev.sdk()
+        sdk.create_table(TableName="things", **TABLE)
+        sdk.update_time_to_live(TableName="things", TimeToLiveSpecification={"Enabled": True, "AttributeName": "until"})
+        for hours in (1, 9):
+            sdk.put_item(TableName="things", Item={"id": {"S": str(hours)}, "until": {"N": str(int(time.time()) + hours * 3600)}})
+
+        def left() -> set[str]:
+            return {item["id"]["S"] for item in sdk.scan(TableName="things")["Items"]}
+
+        def writes() -> Any:
+            with contextlib.suppress(botocore.exceptions.ClientError):  # For a second after the leap.
+                return sdk.put_item(TableName="things", Item=KEY)
+        shift.symlink_to(str(8 * 3600))
+        eventually("the first item has expired", lambda: left() == {"9"})
+        eventually("it takes writes", writes)
+        shift.unlink()
+        self.assertEqual(left(), {"9", "a"})
+
+
 class Guards(Case):
     def test_pages_of_other_origins_are_refused(self) -> None:
         dev = self.dev()

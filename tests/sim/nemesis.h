@@ -26,6 +26,7 @@ class Nemesis {
   void HealAll();
   // One fault of this kind, ended after `duration`. False: not possible now.
   bool Inflict(Fault fault, Micros duration);
+  size_t wrong_clock() const { return wrong_clock_; }  // kClockJump strikes this node.
   uint64_t CountOf(Fault fault) const { return counts_[static_cast<size_t>(fault)]; }
 
  private:

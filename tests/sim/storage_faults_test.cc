@@ -763,6 +763,10 @@ TEST_F(StorageFaults, Case17_ALeaderWhoseDamagedStateCannotBeSentLetsASoundRepli
     for (int i = 0; i < 16; ++i) EXPECT_TRUE(Ok(PutOnce(absl::StrCat("harmed", i))));
     const size_t victim = FirstLeader();
     const size_t laggard = (victim + 1) % 3;
+    if (seed % 2 == 1) {  // The sound replica must not hand the group back before it has sent it.
+      Must(AskMeta(RequestOf(absl::StrCat(
+          "cluster { set_leaders { nodes: ", cluster().IdOf((victim + 2) % 3), " } }"))));
+    }
     cluster().Kill(laggard, Death::kProcess);
     RunFor(6 * kSecond);
     Harm(victim);

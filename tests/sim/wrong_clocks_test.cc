@@ -139,6 +139,72 @@ TEST_F(WrongClocks, OnlyTheNodeWithTheWrongClockWarnsOfIt) {
   }
 }
 
+TEST_F(WrongClocks, TwoSkewedNodesElectLeadersAndKeepTheMedian) {
+  for (const Micros skew : {kSecond, kEightHours}) {
+    cluster().SetClock(1, -skew);
+    cluster().SetClock(2, skew);
+    Wait(25);
+    cluster().Kill(0, Death::kPower);
+    ASSERT_TRUE(WaitFor([&] { return LedByOthers(0); }, 10 * kSecond));
+    const uint64_t elections = cluster().Sum(&node::Metrics::elections_won);
+    EXPECT_NEAR(static_cast<int64_t>(Must(Ask(Put("key", "value"))).stamp()), Wall(), 100'000);
+    ExpectExpiryIsRight("new");
+    EXPECT_EQ(cluster().Sum(&node::Metrics::elections_won), elections);
+    cluster().Start(0);
+    EXPECT_TRUE(WaitFor([&] { return LedByOthers(1) && LedByOthers(2); }));
+  }
+  ExpectConsistent();
+}
+
+TEST_F(WrongClocks, ASkewedNodeWithTheLongerLogLeadsUntilAnotherHasIt) {
+  cluster().Kill(2, Death::kProcess);
+  cluster().SetClock(2, kEightHours);
+  cluster().Start(2);
+  Wait(5);
+  cluster().Kill(1, Death::kProcess);
+  PutAll("kept", kHour_s);
+  cluster().Kill(0, Death::kProcess);
+  cluster().Start(1);
+  EXPECT_EQ(Shown("kept"), kClockGroups);
+  EXPECT_TRUE(WaitFor([&] { return LedByOthers(2); }));
+  ExpectExpiryIsRight("new");
+}
+
+TEST_F(WrongClocks, ANarrowLinkIsNoWrongClock) {
+  Wait(5);
+  fabric().PutInPlace(cluster().host(2), 1);
+  fabric().SetBandwidth(0, 1, 12'500);
+  bool named = false;
+  for (int step = 0; step < 250; ++step) {
+    Ask(Put(KeyIn(1 + step % kClockGroups, "large"), std::string(5'000, 'x')), kSecond);
+    RunFor(kSecond / 5);
+    ASSERT_EQ(Warnings(), "") << step;
+    named = named || cluster().WarningsOf(2).find("narrow or congested") != std::string::npos;
+  }
+  EXPECT_TRUE(named);
+  fabric().SetBandwidth(0, 1, 0);
+  EXPECT_TRUE(WaitFor([&] { return cluster().WarningsOf(2).empty(); }, 2 * kMinute));
+}
+
+TEST_F(WrongClocks, OnlyADevNodeFollowsItsClockAndOnlyForward) {
+  for (const bool dev : {false, true}) {
+    Scenario scenario = Roomy(1, kClockGroups, /*nodes=*/1);
+    scenario.configure = [dev](size_t, node::NodeOptions& options) { options.dev = dev; };
+    StartCluster(scenario);
+    PutAll("short", kHour_s);
+    PutAll("long", 9 * kHour_s);
+    for (const Micros offset : {kEightHours, Micros{0}, kEightHours}) {
+      cluster().SetClock(0, offset);
+      RunFor(kSecond / 10);
+      Write("key", "value");
+      EXPECT_EQ(Shown("short"), dev ? 0 : kClockGroups);
+      EXPECT_EQ(Shown("long"), kClockGroups);
+    }
+    Wait(5);
+    EXPECT_EQ(Warnings(0).empty(), dev);
+  }
+}
+
 TEST_F(WrongClocks, ARepairMakesOldAndNewItemsExpireInTime) {
   PutAll("lost", kHour_s);
   const int64_t due_s = NowSeconds() + 9 * kHour_s;

@@ -104,7 +104,7 @@ TEST_F(Health, EndsWhenADataGroupLosesAllItsNodes) {
   ExpectUnhealthyWithout({machines.begin(), machines.end()});
 }
 
-// Such a follower never campaigns, so it never forgets its leader.
+// Such a follower campaigns late, and names its dead leader until then.
 TEST_F(Health, EndsAlsoIfTheSurvivorsClockIsWrong) {
   const std::vector<size_t> machines = MachinesApartFromMeta();
   cluster().SetClock(machines[2], 600 * kSecond);

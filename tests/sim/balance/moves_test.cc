@@ -290,6 +290,41 @@ TEST(Moves, ANodeWhoseClockIsOffKeepsNoLeaderMoving) {
   Fleet::ExpectEven(fleet.Settle(5));
 }
 
+TEST(Moves, ALeaderIsDrainedAlthoughItsFollowersAreSkewed) {
+  Fleet fleet(Machines(4, 2), 3);
+  fleet.cluster().SetClock(1, -kSecond);
+  fleet.cluster().SetClock(2, kSecond);
+  fleet.Join(3);
+  fleet.Settle(4);
+  ASSERT_EQ(fleet.SetState(1, State::DRAINING).code(), api::OK);
+  fleet.Settle(4, 30 * kSecond);
+  EXPECT_EQ(fleet.ShareOf(1).replicas(), 0u);
+}
+
+TEST(Moves, ANodeWithALostVolumeInheritsTheHold) {
+  constexpr uint32_t kHeld = partition::kCommandVersion - 1;
+  Scenario scenario = Machines(4, 3);
+  scenario.configure = [](size_t, node::NodeOptions& options) {
+    if (options.command_version == kHeld) options.held_version = kHeld;
+  };
+  Fleet fleet(scenario, 4, kHeld);
+  fleet.Settle(4);
+  const uint32_t lost = fleet.IdOf(3);
+  fleet.Excuse(3);
+  fleet.Lose(3);
+  fleet.cluster().LoseDisk(3);
+  fleet.cluster().UseProgram(3, partition::kCommandVersion);
+  fleet.Join(3);
+  fleet.RunFor(5 * kSecond);
+  ASSERT_EQ(fleet.SetState(lost, State::REMOVING).code(), api::OK);
+  EXPECT_EQ(fleet.Settle(4).nodes_size(), 4);
+
+  fleet.cluster().Upgrade(0);
+  fleet.RunFor(5 * kSecond);
+  EXPECT_THAT(fleet.Manage().cluster().waits_for(),
+              ::testing::ContainsRegex("node 1 has command version .*HOLD_VERSION"));
+}
+
 TEST(Moves, ACorruptReplicaIsRepairedElsewhereAndThenMakesRoom) {
   Scenario scenario = Machines(4, 1);
   scenario.replace_after = 5 * kSecond;

@@ -61,6 +61,14 @@ class SickNodes : public SdkTest {
     EXPECT_THAT(Warnings(), IsEmpty());
   }
 
+  void BeginWithTwoSkewed() {
+    Begin(Roomy(1, 2));
+    cluster().SetClock(1, -kSecond);
+    cluster().SetClock(2, kSecond);
+    ASSERT_TRUE(WaitFor([&] { return LedByOthers(1) && LedByOthers(2); }));
+    Work(1);
+  }
+
   void Cut(size_t from, size_t to, bool of_peers) {
     fabric().BlockPort(cluster().host(from), cluster().host(to), of_peers);
   }
@@ -210,6 +218,80 @@ TEST_F(SickNodes, ABarredNodeLeadsWhileTheOthersMissEachOther) {
   for (size_t node = 0; node < 3; ++node) EXPECT_LT(SlowestCall(node), 200'000) << node;
   fabric().UnblockAll();
   EXPECT_TRUE(WaitFor([&] { return LedByOthers(0); }));
+}
+
+TEST_F(SickNodes, BarredNodesLeadInsteadOfASlowOne) {
+  Begin(Roomy(1, 3));
+  Must(AskMeta(RequestOf("cluster { set_leaders { nodes: [2, 3] } }")));
+  const auto leads_all = [&] { return LedByOthers(1) && LedByOthers(2); };
+  ASSERT_TRUE(WaitFor(leads_all));
+  cluster().SlowDisk(0, 300'000);
+  Work(10);
+  const uint64_t before = Elections();
+  Work(5);
+  ExpectLeft(0, "disk");
+  EXPECT_EQ(Elections(), before);
+  cluster().SlowDisk(0, 0);
+  EXPECT_TRUE(WaitFor(leads_all, kMinute));
+}
+
+TEST_F(SickNodes, SkewedNodesLeadInsteadOfOneThatCannotServe) {
+  const std::function<void()> faults[] = {[&] { cluster().FillDisk(0); },
+                                          [&] { Cut(1, 0, false); }};
+  for (const auto& strike : faults) {
+    BeginWithTwoSkewed();
+    strike();
+    Work(8);
+    const uint64_t before = Elections();
+    Work(5);
+    EXPECT_TRUE(LedByOthers(0));
+    EXPECT_EQ(Elections(), before);
+    EXPECT_LT(SlowestCall(1), 200'000);
+  }
+}
+
+TEST_F(SickNodes, ANodeThatStopsHandsOverToSkewedOnes) {
+  BeginWithTwoSkewed();
+  cluster().Stop(0);
+  RunFor(kSecond / 2);
+  EXPECT_TRUE(!cluster().up(0) && LedByOthers(0));
+  cluster().Start(0);
+  for (const Micros end = Now() + 4 * kSecond; Now() < end;) EXPECT_LT(SlowestCall(1), 400'000);
+  EXPECT_TRUE(LedByOthers(1) && LedByOthers(2));
+}
+
+TEST_F(SickNodes, ASlowNodeSaysThatItHasNoBetterHeir) {
+  BeginWithTwoSkewed();
+  cluster().SlowDisk(0, 300'000);
+  Work(10);
+  EXPECT_THAT(cluster().WarningsOf(0), HasSubstr("still leads 3 group(s), because no better"));
+}
+
+TEST_F(SickNodes, ADiskThatIsTooSlowToVoteLeadsOnBesideADeadNode) {
+  Begin(Roomy(1, 1));
+  const size_t leader = LeaderOf(1).value();
+  cluster().Kill((leader + 1) % 3, Death::kPower);
+  RunFor(5 * kSecond);
+  cluster().SlowDisk(leader, 2 * kSecond);
+  for (int i = 0; i < 8; ++i) Write("k", "slowly");
+  EXPECT_EQ(LeaderOf(1), leader);
+}
+
+TEST_F(SickNodes, WithTheKeyASlowNodeOnlyWarns) {
+  Scenario scenario = Roomy(1, 3);
+  scenario.configure = [](size_t, node::NodeOptions& options) {
+    options.balance.slow_only_warns = true;
+  };
+  Begin(scenario);
+  const uint64_t before = Elections();
+  fabric().Slow(cluster().host(1), 100'000);
+  Work(12);
+  EXPECT_THAT(Warnings(), ElementsAre(HasSubstr("balance.slow_only_warns is set")));
+  EXPECT_EQ(Elections(), before);
+  EXPECT_TRUE(Ready(1) && !LedByOthers(1));
+  cluster().SlowDisk(1, 10 * kMinute);
+  Work(8);
+  EXPECT_TRUE(LedByOthers(1)) << "a stalled disk";
 }
 
 TEST_F(SickNodes, ASlowNodeStillLeadsIfItMust) {

@@ -137,10 +137,65 @@ class JointStop final : public Sickness {
   }
 };
 
+// The machine with the wrong clock gets longer logs than its neighbour, and then a third one dies.
+class LastResort final : public Sickness {
+ public:
+  using Sickness::Sickness;
+
+ private:
+  void Afflict(size_t) override {
+    home().nemesis().Inflict(sim::Fault::kClockJump, 12 * kSecond);
+    const size_t skewed = home().nemesis().wrong_clock();
+    const size_t lagging = (skewed + 1) % cluster().size(), dying = (skewed + 2) % cluster().size();
+    cluster().Kill(lagging, Death::kProcess);
+    RunFor(3 * kSecond);
+    cluster().Kill(dying, Death::kProcess);
+    cluster().Start(lagging);
+    const auto leads = [&] {
+      if (!cluster().built(skewed)) return false;
+      return std::ranges::any_of(cluster().process(skewed)->shard().replicas(),
+                                 [](const auto& each) {
+                                   return each.second->leader() && !each.second->clock().MayLead(0);
+                                 });
+    };
+    Note("skewed leaders", stage_.world().WaitFor(leads, 6 * kSecond));
+    RunFor(kSecond);
+    cluster().Start(dying);
+  }
+};
+
+// An operator keeps leaders off two nodes, so the other faults meet few willing heirs.
+class LeadersOff final : public Sickness {
+ public:
+  using Sickness::Sickness;
+  void Mend() override {
+    const api::ClusterResult placement = Manage("");
+    for (const auto& share : placement.nodes()) {
+      if (!share.settings().no_leaders()) continue;
+      Eventually([&] {
+        const Answer answer = SetLeaders(share.settings().node(), /*allowed=*/true);
+        return answer.reply.code() == api::INVALID ? "" : Complaint(answer);  // It was removed.
+      });
+    }
+  }
+
+ private:
+  void Afflict(size_t machine) override {
+    for (const size_t each : {machine, (machine + 1) % cluster().size()}) {
+      Note("orders", Ok(SetLeaders(cluster().IdOf(each), /*allowed=*/false)));
+    }
+  }
+  Answer SetLeaders(uint32_t node, bool allowed) {
+    return stage_.region().AskMeta(RequestOf(
+        absl::StrCat("cluster { set_leaders { nodes: ", node, " allowed: ", allowed, " } }")));
+  }
+};
+
 [[maybe_unused]] const bool kSicknesses =
     Register<LongFreeze>({"freeze", 10}) && Register<Limp>({"limp", 20}) &&
     Register<Firewall>({"firewall", 20}) && Register<Poison>({"poison", 10}) &&
-    Register<JointStop>({"stop", 15});
+    Register<JointStop>({"stop", 15}) && Register<LeadersOff>({"leaders-off", 15}) &&
+    Register<LastResort>({.name = "last-resort", .percent = 30, .needs = "clock-jump"});
 
 }  // namespace
 }  // namespace fastpath::sim::mix
