@@ -94,7 +94,7 @@ groups:
           summary: >-
             The Fastpath node {{ $labels.instance }} has a slow {{ $labels.cause }}.
           description: >-
-            It has given its leaders away. Follow "A slow node" in the runbook.
+            By default it gives its leaders away. Follow "A slow node" in the runbook.
 
       - alert: FastpathDiskStalled
         expr: fastpath_log_sync_age_seconds >= 5
@@ -379,7 +379,7 @@ groups:
             The clock of the Fastpath node {{ $labels.instance }} is {{ $value | humanizeDuration }} from
             the other nodes' clocks.
           description: >-
-            A node with a wrong clock does not lead. Follow "Wrong clocks" in the runbook.
+            A node with a wrong clock leads only as a last resort. Follow "Wrong clocks" in the runbook.
 
       - alert: FastpathLogTimeAhead
         expr: max by (job) (fastpath_log_time_ahead_seconds) > 5
