@@ -147,7 +147,8 @@ TEST_F(WrongClocks, TwoSkewedNodesElectLeadersAndKeepTheMedian) {
     cluster().Kill(0, Death::kPower);
     ASSERT_TRUE(WaitFor([&] { return LedByOthers(0); }, 10 * kSecond));
     const uint64_t elections = cluster().Sum(&node::Metrics::elections_won);
-    EXPECT_NEAR(static_cast<int64_t>(Must(Ask(Put("key", "value"))).stamp()), Wall(), 100'000);
+    const auto stamp = static_cast<int64_t>(Must(Ask(Put("key", "value"))).stamp());
+    EXPECT_NEAR(stamp, Wall(), 100'000);
     ExpectExpiryIsRight("new");
     EXPECT_EQ(cluster().Sum(&node::Metrics::elections_won), elections);
     cluster().Start(0);
