@@ -185,10 +185,11 @@ std::chrono::microseconds EntityCache::Lag(Instant now) const {
 }
 
 bool EntityCache::Fresh(const Cached& entry, const ReadOptions& options, Instant now) const {
-  if (entry.read_at <= resumed_at_.load()) return false;
   const CacheTimes& times = mapping_.cache;
   auto limit = entry.value == nullptr ? times.negative : times.slow;
   if (entry.brief || Lag(now) > kLagLimit) limit = std::min(limit, times.fast);
+  // This comes after Lag, which is zero once a pause has begun.
+  if (entry.read_at <= resumed_at_.load()) return false;
   return now - entry.read_at < std::min(limit, options.max_age.value_or(limit));
 }
 
