@@ -30,10 +30,11 @@ absl::Status SlotDeletions::Open(Records& records, const PairConfig::Postgres& s
       Postgres::Connect({.url = server.url, .password_file = server.password_file});
   if (!postgres.ok()) return postgres.status();
   const std::string copy = absl::StrCat("'fastpath_owed_", postgres->process(), "'");
-  const absl::StatusOr<Rows> copied =
-      postgres->Query(absl::StrCat("SELECT pg_catalog.pg_copy_logical_replication_slot(",
-                                   postgres->Quote(server.slot), ", ", copy, ", true)"),
-                      kReadingDeletions);
+  // Only the role that has logged in may replicate, and this connection reads no table.
+  const absl::StatusOr<Rows> copied = postgres->Query(
+      absl::StrCat("SET ROLE NONE; SELECT pg_catalog.pg_copy_logical_replication_slot(",
+                   postgres->Quote(server.slot), ", ", copy, ", true)"),
+      kReadingDeletions);
   if (!copied.ok()) return copied.status();
   absl::StatusOr<TypeTable> types = ReadTypes(*postgres);
   if (!types.ok()) return types.status();

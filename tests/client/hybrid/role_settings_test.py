@@ -60,6 +60,16 @@ class RoleSettings(fresh_reads.Case):
         second.end()
         pair.eventually("the slot is dropped", lambda: second.run("drop").returncode == 0)
 
+    def test_owed_write_under_another_role(self):
+        self.prepare(more='write_behind = { name = "name" }')
+        self.daemon.start()
+        self.assert_equal()
+        self.daemon.end()
+        self.sql("UPDATE $t SET price = 7")
+        self.sdk.update_item(TableName=self.name, Key={"id": {"N": "1"}}, AttributeUpdates={"name": {"Value": {"S": "saved"}}})
+        self.daemon.do("owed", "--write")
+        self.assertEqual(self.sql("SELECT name FROM $t WHERE id = 1"), "saved")
+
     def test_a_new_slot_outwaits_lock_timeout(self):
         self.prepare(lock_timeout="1ms")
         writer = self.hold_copies()
