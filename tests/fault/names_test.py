@@ -103,6 +103,18 @@ class Nodes(Case):
         self.server.failing = False
         eventually("the address is forgotten", lambda: "cannot look up pod1.test: no such host" in pods[0].log())
 
+    def test_no_other_node_restarts_while_one_follows_but_cannot_answer(self):
+        pods = self.cluster()
+        self.server.failing = True
+        pods[2].restart()
+        pods[0].endpoint = f"{pods[0].ip}:{pods[0].port}"
+        pods[0].variables["FASTPATH_ADDRESSES"] = ",".join(f"{pod.name}:{pod.port}={pod.ip}:{pod.port}" for pod in pods)
+        self.settle(pods)
+        check = ("cluster", "rolling-restart", "--dry-run")
+        self.assertNotEqual(pods[0].run("--timeout=2", *check).returncode, 0)
+        self.server.failing = False
+        pods[0].fastpath("--timeout=60", *check)
+
 
 class Rollout(Case):
     def test_a_pod_is_not_ready_before_the_others_know_its_new_address(self):

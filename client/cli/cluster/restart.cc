@@ -9,10 +9,13 @@
 #include <thread>
 #include <vector>
 
+#include "absl/algorithm/container.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/cli/cluster/parts.h"
 #include "client/cli/cluster/view.h"
 #include "client/cli/progress.h"
+#include "partition/protocol/broken_links.h"
 #include "partition/protocol/host_port.h"
 #include "partition/protocol/successors.h"
 
@@ -23,6 +26,8 @@ using Seconds = std::chrono::duration<double>;
 constexpr uint64_t kNearEntries = 1000;  // The nodes are not asked at the same moment.
 // Longer than a node lets its check take.
 constexpr std::chrono::milliseconds kCheckTimeout(15'000);
+// Words of a node that meta's leader has not answered since its start (Node::WhyDown).
+constexpr char kStillStarting[] = "has not seen a leader of every group yet";
 
 struct RestartOptions {
   std::string command;
@@ -38,7 +43,26 @@ bool KeepsUp(const ClusterView& view, uint32_t node, uint32_t group) {
   return leader != nullptr && replica != nullptr && replica->failure().empty() &&
          !replica->forgotten() && replica->term() == leader->term() &&
          replica->leader() == leader->replica() &&
-         replica->applied() + kNearEntries >= leader->commit();
+         replica->applied() + kNearEntries >= leader->commit() &&
+         !absl::StrContains(view.nodes.at(node).region_problem(), kStillStarting);
+}
+
+// The most of these nodes that one of them could lead. A node may follow its leaders although none
+// of its answers arrives, as while it waits for the name server.
+int MostThatHearEachOther(const ClusterView& view, const std::vector<uint32_t>& nodes) {
+  const auto hears = [&view](uint32_t node, uint32_t other) {
+    return !absl::c_linear_search(view.nodes.at(node).warnings(),
+                                  partition::BrokenLinkWarning(other));
+  };
+  int most = 0;
+  for (const uint32_t leader : nodes) {
+    int linked = 0;
+    for (const uint32_t other : nodes) {
+      if (hears(leader, other) && hears(other, leader)) ++linked;
+    }
+    most = std::max(most, linked);
+  }
+  return most;
 }
 
 // Why the cluster cannot do without the node now, or "".
@@ -46,14 +70,17 @@ std::string WhyNeeded(const ClusterView& view, uint32_t node) {
   if (std::string fault = FaultOfMap(view); !fault.empty()) return fault;
   for (const api::GroupDescriptor& group : view.map.groups()) {
     if (!partition::HasMemberOn(group, node)) continue;
-    const auto others =
-        std::count_if(group.voters().begin(), group.voters().end(), [&](const auto& voter) {
-          return voter.node() != node && KeepsUp(view, voter.node(), group.group());
-        });
+    std::vector<uint32_t> left;
+    for (const api::Member& voter : group.voters()) {
+      if (voter.node() != node && KeepsUp(view, voter.node(), group.group()))
+        left.push_back(voter.node());
+    }
+    const int others = MostThatHearEachOther(view, left);
     if (2 * others > group.voters_size()) continue;
-    return absl::StrCat("without node ", node, ", group ", group.group(),
-                        " would lose its quorum: ", others, " of its ", group.voters_size(),
-                        " replicas would be left working");
+    return absl::StrCat(
+        "without node ", node, ", group ", group.group(), " would lose its quorum: ", others,
+        " of its ", group.voters_size(), " replicas would be left working",
+        std::ssize(left) > others ? ", because some nodes do not hear each other" : "");
   }
   return "";
 }
