@@ -17,6 +17,10 @@
 #include "client/fork.h"
 #include "client/internal/io/blocked_signals.h"
 
+// As in <resolv.h>, whose macros, such as QUERY and DELETE, would reach the other sources of a
+// unit. NOLINTNEXTLINE(readability-identifier-naming)
+extern "C" int res_search(const char*, int, int, unsigned char*, int) noexcept;
+
 namespace fastpath::client::names {
 namespace {
 
@@ -26,14 +30,25 @@ constexpr size_t kAddressesPerNameLimit = 64;
 // For so long after a slow look-up, nobody waits for the next one.
 constexpr std::chrono::seconds kStaysSlow{30};
 
+// getaddrinfo gives the verdict of the last source in nsswitch.conf. With "dns myhostname", it thus
+// denies a name whose server has only failed.
+bool NameServerFailsFor(const std::string& host) {
+  constexpr int kInternetClass = 1, kAddressType = 1, kAnswerBytes = 1024;
+  unsigned char answer[kAnswerBytes];
+  return res_search(host.c_str(), kInternetClass, kAddressType, answer, kAnswerBytes) < 0 &&
+         h_errno == TRY_AGAIN;
+}
+
 // NotFound: the name server says that the name has no address.
-absl::StatusOr<std::vector<std::string>> AskSystem(const std::string& host) {
+absl::StatusOr<std::vector<std::string>> AskSystem(const std::string& host, bool known) {
   addrinfo wanted{};
   wanted.ai_socktype = SOCK_STREAM;
   addrinfo* found = nullptr;
   const int error = getaddrinfo(host.c_str(), nullptr, &wanted, &found);
-  if (error == EAI_NONAME || error == EAI_NODATA) return absl::NotFoundError("no such host");
-  if (error == EAI_AGAIN) return absl::UnavailableError("the name server is down or has failed");
+  const bool denied = error == EAI_NONAME || error == EAI_NODATA;
+  if (error == EAI_AGAIN || (denied && known && NameServerFailsFor(host)))
+    return absl::UnavailableError("the name server is down or has failed");
+  if (denied) return absl::NotFoundError("no such host");
   if (error == EAI_SYSTEM) return absl::UnavailableError(std::generic_category().message(errno));
   if (error != 0) return absl::UnavailableError(gai_strerror(error));
   std::vector<std::string> ips;
@@ -84,9 +99,9 @@ class LookUp::Table {
     }
     try {
       const internal::BlockedSignals blocked;
-      std::thread([this, host, name] {
+      std::thread([this, host, name, known = !name->ips.empty()] {
         pthread_setname_np(pthread_self(), "fastpath-names");
-        auto answer = AskSystem(host);
+        auto answer = AskSystem(host, known);
         const std::lock_guard lock(mutex);
         End(*name, std::move(answer));
       }).detach();

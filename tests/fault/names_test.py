@@ -153,6 +153,10 @@ class OtherServers(Case):
     def test_s3(self):
         self.list_backups(AWS_ENDPOINT_URL_S3="http://server.test:9000")
 
+    def test_a_later_source_of_names_does_not_hide_that_the_server_fails(self):
+        (self.here / "nsswitch.conf").write_text("passwd: files\nhosts: dns files\n")
+        self.test_s3()
+
     def test_a_proxy(self):
         self.list_backups(AWS_ENDPOINT_URL_S3="https://only-the-proxy-knows.test", https_proxy="http://server.test:9000")
 
