@@ -79,10 +79,15 @@ bool Replica::StepAside(Heir heir) {
   const bool copying = std::ranges::any_of(all, [&](const Progress& each) {
     return each.active && each.needs_snapshot && !transport.DiskFull(each.member.node);
   });
+  // Or it knows the clock of a voter that this node has never heard, and so has another median.
+  const bool lacks_clock = std::ranges::any_of(all, [&](const Progress& each) {
+    return each.voter && !transport.ClockOffset_us(each.member.node).has_value();
+  });
   const bool urgent = own >= Handicap{.cut_off = true};
   const auto fits = [&](const Progress& voter, const Handicap& handicap) {
     if (heir != Heir::kBetter) return heir == Heir::kAny || handicap <= own;
-    if (copying && !urgent && voter.member.replica == handed_over_by_) return false;
+    const bool disputed = lacks_clock && (own.skewed || handicap.skewed);
+    if ((copying || disputed) && !urgent && voter.member.replica == handed_over_by_) return false;
     return handicap < own && !voter.needs_snapshot &&
            voter.match + Membership::kCaughtUpEntries >= raft().commit();
   };

@@ -131,6 +131,22 @@ class Sick(unittest.TestCase):
         self.other.fastpath("--timeout", "60", "table", "create", "in_all_groups", "--partition-key", "k:S")
         eventually("it serves", lambda: self.other.ask("/health")[0] == 200 and SickNode.put(self.other) == 200)
 
+    @unittest.skipUnless(SHIFTED_CLOCK, "sanitizers allow no preloaded library")
+    def test_leaders_come_to_rest_if_two_nodes_each_blame_their_own_clock(self):
+        def terms():
+            return [replica["term"] for replica in json.loads(self.other.ask("/status")[1])["replicas"]]
+
+        def rests():
+            before = terms()
+            time.sleep(5)  # A skewed leader tries to hand over every 2 s.
+            return terms() == before
+        self.start(skews_s=(-1, 0))
+        eventually("the clock is named", lambda: "has a clock" in self.other.run("cluster", "status").stdout, interval_s=1)
+        self.sick.kill()
+        self.other.end()
+        self.other.start()  # It has forgotten the clock of node 1.
+        eventually("no group changes its leader", rests)
+
     @effort.only_long
     def test_a_narrow_link_is_no_wrong_clock(self):
         self.start()
