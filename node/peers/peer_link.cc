@@ -19,6 +19,17 @@ constexpr Micros kHandshakeTimeout_us = 3'000'000;
 constexpr size_t kWaitingLimitBytes = 4u << 20;
 constexpr size_t kBatchLimitBytes = 8u << 20;  // Well below the frame limit.
 constexpr char kWithdrawn[] = "this process is a duplicate, and has withdrawn";
+constexpr size_t kHelloPaddingBytes = 2048;  // More than a packet of Ethernet.
+
+// A link that loses large packets must not come up: its first heartbeats would make the other node
+// ready, and its first entries would block it. Parsers keep only the last value of a field.
+absl::Cord PaddedHelloFrame(const peer::Hello& hello) {
+  peer::Hello padding;
+  if (!hello.cluster_id().empty()) padding.set_cluster_id(std::string(kHelloPaddingBytes, ' '));
+  absl::Cord frame = PeerFrameOf(PeerFrame::kHello, padding);
+  frame.Append(hello.SerializeAsString());
+  return frame;
+}
 
 }  // namespace
 
@@ -147,7 +158,7 @@ void Transport::Link::Connected(absl::StatusOr<std::unique_ptr<Connection>> conn
                           [this, attempt](absl::Status why) {
                             if (attempt == attempt_) Down(why);
                           }});
-  connection_->Send(PeerFrameOf(PeerFrame::kHello, OwnHello()));
+  connection_->Send(PaddedHelloFrame(OwnHello()));
 }
 
 peer::Hello Transport::Link::OwnHello() const {

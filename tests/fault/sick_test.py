@@ -26,6 +26,7 @@ class Port:
     def __init__(self):
         self.target, self.delay_s, self.open = 0, 0.0, threading.Event()
         self.bytes_per_s = math.inf
+        self.packet_bytes = math.inf  # More bytes at once are lost, and block their connection.
         self.open.set()
         self.listener = socket.create_server(("127.0.0.1", free_ports(1)))
         self.address = f"127.0.0.1:{self.listener.getsockname()[1]}"
@@ -45,7 +46,10 @@ class Port:
     def carry(self, source, sink):
         with contextlib.suppress(OSError), source:
             sink.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            blocked = False
             while data := source.recv(int(min(1 << 20, self.bytes_per_s / 20))):
+                if blocked := blocked or len(data) > self.packet_bytes:
+                    continue
                 time.sleep(self.delay_s + len(data) / self.bytes_per_s)
                 self.open.wait()
                 sink.sendall(data)
@@ -146,6 +150,21 @@ class Sick(unittest.TestCase):
         self.other.end()
         self.other.start()  # It has forgotten the clock of node 1.
         eventually("no group changes its leader", rests)
+
+    def test_a_node_that_gets_no_large_packets_does_not_become_ready(self):
+        def says_why():
+            with contextlib.suppress(OSError):
+                status, text = self.sick.ask("/readyz")
+                self.assertEqual(status, 503)
+                return "follows no group yet" in text
+        self.start()
+        self.sick.end()
+        self.sick.proxies["peer"].packet_bytes = 1400
+        Node.start(self.sick, wait=False)
+        eventually("it says why", says_why)
+        eventually("its link fails", lambda: says_why() and "no handshake in time" in self.other.log())
+        self.sick.proxies["peer"].packet_bytes = math.inf
+        eventually("it is ready", lambda: self.sick.ask("/readyz")[0] == 200)
 
     @effort.only_long
     def test_a_narrow_link_is_no_wrong_clock(self):
