@@ -361,13 +361,20 @@ TEST_F(CoreTest, ASilentNodeIsAskedIfNoOtherIsLeft) {
   EXPECT_EQ(End(Call(GetOf(key, true))).outcome, Outcome::kOk);
 }
 
+// A sign of life. Without an id, it would ask for a new connection.
+std::string AnswerToAnEndedCall() {
+  api::Reply reply;
+  reply.set_id(uint64_t{1} << 40);
+  return reply.SerializeAsString();
+}
+
 TEST_F(CoreTest, ANodeThatIsOnlySlowIsNotLeft) {
   auto warm = Call(PutOf(key));
   world.RunFor(kSecond);
   world.script = [&](uint32_t, const api::Request&) { return std::nullopt; };
   Call(IncrementOf(key), Target::Key(), kSecond);
   world.RunFor(kSecond / 2);
-  world.SendRaw(1, ReplyOf(api::OK).SerializeAsString());
+  world.SendRaw(1, AnswerToAnEndedCall());
   world.RunFor(kSecond);
   world.script = nullptr;
   auto ended = Call(IncrementOf(key), Target::Key(), kSecond);
@@ -389,7 +396,7 @@ TEST_F(CoreTest, WhatWaitsForASlowNetworkIsBounded) {
   for (int i = 0; i < 600; ++i) {
     Call(large, Target::Key(), 3 * kSecond);
     world.RunFor(kSecond / 10);
-    world.SendRaw(1, ReplyOf(api::OK).SerializeAsString());
+    world.SendRaw(1, AnswerToAnEndedCall());
   }
   const size_t unsent = world.node(1).conns.back()->unsent;
   EXPECT_GT(unsent, 50'000u);
@@ -406,7 +413,7 @@ TEST_F(CoreTest, LateAnswerOfAnEarlierTryCounts) {
   auto other = Call(GetOf(key));
   world.RunFor(2 * kSecond - 100'000);
   // Other answers arrive, so the connection is not treated as broken.
-  world.SendRaw(1, ReplyOf(api::OK).SerializeAsString());
+  world.SendRaw(1, AnswerToAnEndedCall());
   world.RunFor(500'000);
   ASSERT_GT(world.seen.size(), 2u) << "tried again";
   api::Reply late;
