@@ -210,6 +210,7 @@ void Transport::Link::OnGreeted(std::string_view body) {
     if (marks != nullptr && reply.run() != 0) marks->Adopt(node_, reply.boot(), reply.run());
   }
   state_ = State::kUp;
+  boot_ = reply.boot();
   pause_ = 0;
   if (!last_failure_.empty()) spdlog::info("peer_reached node={}", node_);
   last_failure_.clear();
@@ -302,6 +303,10 @@ void Transport::Link::Close() {
 
 void Transport::Link::Drop() {
   if (state_ != State::kDown) Down(absl::UnavailableError("this node has an older disk"));
+}
+
+void Transport::Link::KeepOnlyTo(uint64_t boot) {
+  if (up() && boot_ != 0 && boot_ != boot) Down(absl::UnavailableError("the node was restarted"));
 }
 
 void Transport::Link::Redial() {

@@ -52,6 +52,8 @@ class Transport::Link {
   void Redial();
   void Drop();   // See Transport::DropLinks.
   void Close();  // For good: the transport has withdrawn.
+  // Ends a connection with another process than this one. A frozen process would keep it open.
+  void KeepOnlyTo(uint64_t boot);
   bool up() const { return state_ == State::kUp; }
   bool down() const { return state_ == State::kDown; }
   bool idle() const { return calls_.empty(); }
@@ -85,6 +87,7 @@ class Transport::Link {
   std::string address_;  // Of the latest attempt.
   State state_ = State::kDown;
   bool in_use_ = true;
+  uint64_t boot_ = 0;  // Of the process that last answered. Older programs tell none.
   std::unique_ptr<Connection> connection_;
   uint64_t attempt_ = 0;  // Callbacks of older connections are ignored.
   Micros dialled_at_ = 0;

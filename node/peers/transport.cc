@@ -442,6 +442,7 @@ void Transport::Meet(const peer::Hello& hello) {
   peer.challenged = false;
   // Connections of the node's earlier process must not deliver anything more.
   EndSessionsOf(node, "the node was restarted");
+  LinkTo(node).KeepOnlyTo(peer.boot);
   handlers_.lost(node);
 }
 
