@@ -167,7 +167,8 @@ class Mistakes(Case):
         self.addCleanup(copy.end, signal.SIGKILL)
         first.end(signal.SIGKILL)
         shutil.rmtree(first.data)
-        first.start()
+        first.start(wait=False)
+        eventually("the wiped node stops", lambda: "stopped_serving" in first.log())
 
         for node, words, metric in ((copy, "another process already runs as node 3", "duplicate"),
                                     (first, "start it with --seed", "foreign_cluster")):
