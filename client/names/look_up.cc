@@ -67,7 +67,7 @@ absl::StatusOr<std::vector<std::string>> AskSystem(const std::string& host, bool
 
 struct LookUp::Name {
   bool running = false;
-  Clock::time_point began;  // Of the newest look-up.
+  Clock::time_point began;  // The start of the newest look-up.
   uint64_t answers = 0;     // Failures count too.
   // These three are of the last look-up that has ended.
   Clock::time_point ended;

@@ -50,7 +50,7 @@ class LookUp {
 
   std::string host_;
   std::shared_ptr<Name> name_;                      // Null for an IP address.
-  uint64_t earlier_answers_ = 0;                    // Of the name, when this object was made.
+  uint64_t earlier_answers_ = 0;                    // The name's count when this object was made.
   std::optional<Clock::time_point> patient_until_;  // Set if the name has last addresses.
 };
 

@@ -51,7 +51,7 @@ class Monitor {
   void Log(const std::string& line) const { options_.log(line); }
   void SetRunning(bool running);  // Whether the worker is in its group.
   void TargetsEnded();
-  void SetStanding(rollout::Standing standing, bool successor_lives);  // Of its filters.
+  void SetStanding(rollout::Standing standing, bool successor_lives);  // The filters' standing.
   void ClusterFailed(const std::string& why);
   void Measured(absl::StatusOr<Backlog> backlog);
   void Prepared(size_t target, const absl::Status& status);

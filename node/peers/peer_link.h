@@ -87,7 +87,7 @@ class Transport::Link {
   std::string address_;  // Of the latest attempt.
   State state_ = State::kDown;
   bool in_use_ = true;
-  uint64_t boot_ = 0;  // Of the process that last answered. Older programs tell none.
+  uint64_t boot_ = 0;  // The boot number in the last HelloReply. Older programs send none.
   std::unique_ptr<Connection> connection_;
   uint64_t attempt_ = 0;  // Callbacks of older connections are ignored.
   Micros dialled_at_ = 0;

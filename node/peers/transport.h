@@ -153,7 +153,7 @@ class Transport final : public raft::Transport {
 
   bool Connected(raft::NodeId node) const;  // This node's own link to it is up.
 
-  // What makes a node a poor leader, from the lightest to the heaviest. Never-change.
+  // The reasons against a node as a leader, from the lightest to the heaviest. Never-change.
   enum class Burden : uint8_t { kUntold, kNone, kBarred, kSlow, kCutOff, kStarting, kStalled };
   // Why a node wants no leaders. It says so with every frame; older programs say less, or nothing.
   struct Wish {

@@ -16,7 +16,7 @@ namespace fastpath::hybrid {
 // The server at the new address.
 struct CandidateServer {
   uint64_t mark = 0;  // As Bulletin::server.
-  Lsn end = 0;        // Of its log. It is read after the slot.
+  Lsn end = 0;        // The end of the server's log. It is read after the slot.
   std::optional<SlotState> slot;
 };
 

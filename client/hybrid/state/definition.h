@@ -47,7 +47,7 @@ struct PairDefinition {
   uint64_t inherited_s = 0;  // When it took over from an earlier release. 0: it has changed since.
   std::vector<Place> places;
   std::vector<std::string> left = {};  // The latest former values of `database`.
-  rollout::Past past = {};             // Of `mappings`. Older daemons drop it.
+  rollout::Past past = {};             // The earlier `mappings`. Older daemons drop them.
 
   // Adds or replaces the place. The one that was seen longest ago makes room.
   void Keep(const Place& place);
