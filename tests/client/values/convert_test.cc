@@ -209,6 +209,14 @@ TEST(ItemJson, NestsAsDeeplyAsAnItem) {
   EXPECT_EQ(FromJson(ToJson(item, Dialect::kTyped), Dialect::kTyped).value(), item);
 }
 
+TEST(ItemJson, IsValidWhateverBytesATextHas) {
+  const std::string json = ToJson(MakeItem({{"n\xff", "é\xe9\"😀\xf0\x9f"}}));
+  EXPECT_EQ(json, R"({"n\ufffd":"é\ufffd\"😀\ufffd\ufffd"})");
+  EXPECT_TRUE(FromJson(json).ok());
+  EXPECT_EQ(ToJson(StringSet({"\xed\xa0\x80"}).value(), Dialect::kTyped),
+            R"({"SS":["\ufffd\ufffd\ufffd"]})");
+}
+
 TEST(Printing, ShowsTheContent) {
   EXPECT_EQ(PrintToString(MakeItem({{"a", List({1, "x"})}})), R"({"a":[1,"x"]})");
   EXPECT_EQ(PrintToString(Key("log", "d", 7)), R"(log["d", 7])");
