@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/replica/refusal.h"
 #include "partition/model/key.h"
+#include "partition/requests/barrier_range.h"
 #include "partition/requests/fresh.h"
 #include "storage/keys.h"
 
@@ -211,11 +212,17 @@ void Relay::Answer(const api::Table& table, Table& entry, const api::RelayReques
     reply.mutable_barrier()->set_only_keys(!request.only().empty());
   }
   std::vector<ReplyDone> ended;
+  std::vector<uint64_t> with_keys(request.only().begin(), request.only().end());
   if (request.only().empty()) {
     ended = TakeBarriers(entry, request.number());
-    if (!request.fail().takes_keys()) TakeKeyed(entry, 0, request.number(), ended);
+    for (const auto& [number, keyed] : entry.keyed) {
+      if (request.fail().takes_keys() || number > request.number()) break;
+      // With `only_keys`, the daemon gives each range an answer of its own.
+      if (!request.pass().only_keys() || !requests::NamesRange(keyed.request))
+        with_keys.push_back(number);
+    }
   }
-  for (const uint64_t number : request.only()) TakeKeyed(entry, number, number, ended);
+  for (const uint64_t number : with_keys) TakeKeyed(entry, number, number, ended);
   EndBarriers(std::move(ended), reply);
 }
 

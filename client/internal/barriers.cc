@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/internal/core.h"
 #include "client/internal/op.h"
+#include "partition/model/codec.h"
 #include "partition/requests/aside_hashes.h"
 #include "partition/requests/fresh.h"
 
@@ -30,9 +31,16 @@ bool IsLocalIndex(const api::Table* known, uint32_t space, const std::string& na
              [&](const api::Index& index) { return index.local() && index.name() == name; });
 }
 
+// The result is empty unless the condition allows just one sort key.
+const std::string& OnlySortKeyOf(const api::SortCondition& sort) {
+  const bool point = sort.has_between() && sort.between().low() == sort.between().high();
+  return point ? sort.between().low() : sort.equal();
+}
+
 bool MayReadAside(const api::Request& request, std::string_view table, const Routing& routing,
                   const api::BarrierResult& barrier) {
-  if (barrier.aside().empty()) return false;
+  // A pass for keys names no rows outside them, so an index must be a local one of this space.
+  if (barrier.aside().empty() && !barrier.only_keys()) return false;
   const auto aside = [&](const std::string& partition, const std::string& sort) {
     const absl::StatusOr<uint64_t> hash = HashOfEncoded(partition);
     if (!hash.ok() || !requests::NamesAside(barrier.aside(), *hash, std::nullopt)) return false;
@@ -43,7 +51,7 @@ bool MayReadAside(const api::Request& request, std::string_view table, const Rou
   if (request.has_get()) return aside(request.get().key().partition(), request.get().key().sort());
   if (request.has_query()) {
     const auto& query = request.query();
-    if (!query.has_index()) return aside(query.partition(), query.sort().equal());
+    if (!query.has_index()) return aside(query.partition(), OnlySortKeyOf(query.sort()));
     return !IsLocalIndex(routing.Table(table), barrier.space(), query.index().name()) ||
            aside(query.partition(), "");
   }
@@ -54,22 +62,67 @@ bool MayReadAside(const api::Request& request, std::string_view table, const Rou
   });
 }
 
-// The result has no keys if the read can reach any item.
-api::BarrierRequest BarrierWithKeys(const api::Request& read, std::string_view table) {
+bool EncodedKeyBeginsWith(const std::string& key, const std::string& prefix) {
+  const absl::StatusOr<model::Value> whole = model::DecodeValue(key);
+  const absl::StatusOr<model::Value> part = model::DecodeValue(prefix);
+  const auto both = [&](model::Type type) { return whole->is(type) && part->is(type); };
+  return whole.ok() && part.ok() && (both(model::Type::kString) || both(model::Type::kBinary)) &&
+         whole->text().starts_with(part->text());
+}
+
+// The sort keys that name the range of a table's query (partition/requests/barrier_range.h).
+std::vector<std::string> BarrierBoundsOf(const api::QueryRequest& query) {
+  const api::SortCondition& sort = query.sort();
+  std::vector<std::string> bounds = {sort.greater_or_equal(), sort.less_or_equal()};
+  if (sort.has_between()) bounds = {sort.between().low(), sort.between().high()};
+  if (sort.has_begins_with()) bounds = {sort.begins_with(), sort.begins_with()};
+  if (sort.has_greater()) bounds = {sort.greater(), std::string(), sort.greater()};
+  if (sort.has_less()) bounds = {std::string(), sort.less(), sort.less()};
+  const std::string& after = query.start_after().sort();
+  if (after.empty() || (sort.has_begins_with() && !EncodedKeyBeginsWith(after, sort.begins_with())))
+    return bounds;
+  bounds[query.reverse() ? 1 : 0] = after;
+  bounds.push_back(after);
+  return bounds;
+}
+
+bool QueriesSortRange(const api::QueryRequest& query) {
+  return !query.has_index() && OnlySortKeyOf(query.sort()).empty() &&
+         (query.has_sort() || !query.start_after().sort().empty());
+}
+
+// Hashes have no order, so only the daemon knows whether a range has a row that is set aside.
+bool DaemonJudgesRange(const api::Request& read, const api::BarrierResult& barrier) {
+  if (!QueriesSortRange(read.query())) return false;
+  const absl::StatusOr<uint64_t> hash = HashOfEncoded(read.query().partition());
+  return hash.ok() &&
+         std::count(barrier.aside().begin(), barrier.aside().end(), requests::AsideMark(*hash)) > 0;
+}
+
+// The result has no keys if the read can reach any item. `known` may be null.
+api::BarrierRequest BarrierWithKeys(const api::Request& read, std::string_view table,
+                                    const api::Table* known) {
   api::BarrierRequest barrier;
   barrier.set_table(std::string(table));
   if (read.has_get()) *barrier.add_keys() = read.get().key();
   for (const api::TransactGetItem& item : read.transact_get().items()) {
     if (item.table() == table) *barrier.add_keys() = item.key();
   }
-  if (!read.has_query() || read.query().has_index()) return barrier;
-  // The sort key of a whole partition only shows that the caller may read a part of it.
-  const api::SortCondition& sort = read.query().sort();
-  const std::string& only = sort.has_begins_with() ? sort.begins_with() : sort.equal();
-  api::Key& key = *barrier.add_keys();
-  key.set_partition(read.query().partition());
-  key.set_sort(sort.has_between() ? sort.between().low() : only);
-  barrier.set_whole_partitions(!sort.has_equal());
+  if (!read.has_query()) return barrier;
+  const api::QueryRequest& query = read.query();
+  if (query.has_index() &&
+      (known == nullptr || !IsLocalIndex(known, known->space(), query.index().name()))) {
+    return barrier;
+  }
+  std::vector<std::string> sorts(1);
+  if (!query.has_index()) sorts[0] = OnlySortKeyOf(query.sort());
+  barrier.set_whole_partitions(sorts[0].empty());
+  if (QueriesSortRange(query)) sorts = BarrierBoundsOf(query);
+  for (const std::string& sort : sorts) {
+    api::Key& key = *barrier.add_keys();
+    key.set_partition(query.partition());
+    key.set_sort(sort);
+  }
   return barrier;
 }
 
@@ -114,10 +167,13 @@ bool Core::PassBarriers(Op& op, Micros now) {
     Barriers& barriers = found->second;
     const auto own = op.keyed.find(table);
     const api::BarrierResult* pass = barriers.passed > op.began ? &barriers.result : nullptr;
-    if (pass == nullptr && own != op.keyed.end() && own->second) pass = &*own->second;
+    const bool has_own = own != op.keyed.end() && own->second.has_value();
+    if (has_own) pass = &*own->second;
     if (pass == nullptr) {
       const bool by_key = own != op.keyed.end() || InvitesKeys(barriers.failure);
       if (!by_key || !AwaitKeyedBarrier(op, table)) AwaitBarrier(op, barriers);
+      waits = true;
+    } else if (!has_own && DaemonJudgesRange(op.request, *pass) && AwaitKeyedBarrier(op, table)) {
       waits = true;
     } else if (MayReadAside(op.request, table, routing_, *pass)) {
       op.request.clear_passed();
@@ -219,7 +275,7 @@ void Core::OnBarrier(const std::string& table, uint64_t serial, bool vetted, api
 
 bool Core::AwaitKeyedBarrier(Op& op, std::string_view table) {
   api::Request request;
-  *request.mutable_barrier() = BarrierWithKeys(op.request, table);
+  *request.mutable_barrier() = BarrierWithKeys(op.request, table, routing_.Table(table));
   if (request.barrier().keys().empty()) return false;
   op.state = Op::State::kBarrier;
   op.link = nullptr;

@@ -62,6 +62,26 @@ void BeginInNewCluster(Start& start) {
       "rows";
 }
 
+// A note of an earlier release may lack a part of its row's key, and then fails the fresh reads of
+// other rows. Its name does not tell the key for sure, so this asks for a copy, as `backfill` does.
+absl::Status RenewKeylessNotes(const Mapping& mapping, Projector& projector, Records& records) {
+  const auto keyless = [&](const Aside& note) {
+    return !note.key.partition || (mapping.key.size() > 1 && !note.key.sort);
+  };
+  if (!mapping.fresh ||
+      std::ranges::none_of(projector.NotesBefore(mapping.name, Position{UINT32_MAX}), keyless)) {
+    return absl::OkStatus();
+  }
+  absl::StatusOr<std::optional<MappingRecord>> saved = records.ReadMapping(mapping.name);
+  if (!saved.ok() || !*saved) return saved.status();
+  MappingRecord& record = **saved;
+  if (record.state != MappingRecord::State::kLive) return absl::OkStatus();
+  if (!record.sweep) record.sweep = Position{record.generation};
+  spdlog::warn("backfill_needed mapping={} reason=\"{}\"", mapping.name,
+               "an earlier release has set a row aside without its key");
+  return records.Begin(mapping.name, record);
+}
+
 }  // namespace
 
 Daemon::Daemon(DaemonOptions options, client::Client client, const std::stop_token& stop)
@@ -288,6 +308,10 @@ absl::Status Daemon::Follow() {
   if (absl::Status status = projector_.Open(); !status.ok()) return status;
   for (const std::string& name : mappings.left()) {
     if (absl::Status status = DropAllNotes(projector_, name, stop_); !status.ok()) return status;
+  }
+  for (const Mapping& mapping : config.mappings) {
+    if (absl::Status status = RenewKeylessNotes(mapping, projector_, records_); !status.ok())
+      return status;
   }
   followed_ = true;
   counters_.heard_us = NowUs();

@@ -10,6 +10,7 @@
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/projector/notes.h"
 #include "client/hybrid/workers/pace.h"
+#include "partition/requests/barrier_range.h"
 #include "partition/requests/fresh.h"
 
 namespace fastpath::hybrid {
@@ -151,7 +152,8 @@ void Rounds::OnPoll(const std::string& table, const client::Result<api::RelayRes
 
 void Rounds::Fill(const std::string& table, Ask ask, const api::RelayResult::Keyed& keyed) {
   ask.only = {keyed.number()};
-  ask.keys = {HashesOf(keyed.request())};
+  ask.keys = {ReachesOf(keyed.request())};
+  ask.ranges = requests::NamesRange(keyed.request());
   keys_.Ask(table, keyed.request(),
             [this, table, ask](absl::StatusOr<std::vector<uint64_t>> filled) mutable {
               if (!filled.ok())
@@ -173,7 +175,8 @@ std::string Rounds::WhyHopeless() {
 
 // An answer also ends the barriers with lower numbers, and another epoch's have asked again.
 void Rounds::AddAskLocked(const std::string& table, const Ask& ask) {
-  const auto [place, added] = asks_.try_emplace({table, !ask.only.empty(), ask.filled}, ask);
+  const auto [place, added] =
+      asks_.try_emplace({table, !ask.only.empty(), ask.ranges, ask.filled}, ask);
   Ask& known = place->second;
   if (!added && ask.barrier.epoch() != known.barrier.epoch()) {
     if (ask.came > known.came) known = ask;
@@ -311,7 +314,10 @@ void Rounds::OnVerdict(const std::string& table, const MappingNames& mappings, c
   api::RelayRequest answer;
   answer.mutable_pass()->set_space(verdict.space);
   const std::optional<std::vector<uint64_t>> aside = projector_.HashesSetAside(*mappings);
-  if (!aside) return AnswerByKeys(table, mappings, ask, std::move(answer));
+  if (!aside || (ask.ranges && !aside->empty()))
+    return AnswerByKeys(table, mappings, ask, std::move(answer));
+  // The relay then keeps the barriers with ranges for their own answers.
+  answer.mutable_pass()->set_only_keys(!aside->empty() && ask.barrier.takes_keys());
   answer.mutable_pass()->mutable_aside()->Add(aside->begin(), aside->end());
   Answer(table, verdict.only_keys ? ask : Ask{ask.barrier, ask.came}, std::move(answer));
 }
@@ -320,14 +326,13 @@ void Rounds::AnswerByKeys(const std::string& table, const MappingNames& mappings
                           api::RelayRequest pass) {
   Ask passed{ask.barrier, ask.came};
   Ask failed = passed;
-  const auto meets = [&](const KeyHashes& key) { return projector_.MeetsSetAside(*mappings, key); };
+  const auto meets = [&](const ReadReach& key) { return projector_.MeetsSetAside(*mappings, key); };
   for (size_t i = 0; i < ask.only.size(); ++i)
     (std::ranges::any_of(ask.keys[i], meets) ? failed : passed).only.push_back(ask.only[i]);
   if (!passed.only.empty()) Answer(table, passed, std::move(pass));
   if (!ask.only.empty() && failed.only.empty()) return;
   Fail(table, failed, api::NotFresh::SET_ASIDE,
-       "the read might include one of many rows that are set aside, or one without a known key. "
-       "`fastpath-pair set-aside` lists them");
+       "the read might include a row that is set aside. `fastpath-pair set-aside` lists such rows");
 }
 
 void Rounds::Fail(const std::string& table, const Ask& ask, api::NotFresh::Reason reason,

@@ -51,10 +51,11 @@ class Rounds {
     Clock::time_point came;
     std::vector<uint64_t> only = {};    // Not empty: just these barriers, which have keys.
     std::vector<uint64_t> filled = {};  // As in WaitRoom::Barrier.
-    std::vector<std::vector<KeyHashes>> keys = {};  // For each of `only`.
+    std::vector<std::vector<ReadReach>> keys = {};  // For each of `only`.
+    bool ranges = false;                            // Each of `only` names a range of sort keys.
   };
-  // Asks can share an answer if they agree in the table, in having keys, and in `filled`.
-  using Asks = std::map<std::tuple<std::string, bool, std::vector<uint64_t>>, Ask>;
+  // Asks can share an answer if they agree in the table, in having keys or ranges, and in `filled`.
+  using Asks = std::map<std::tuple<std::string, bool, bool, std::vector<uint64_t>>, Ask>;
   struct Table {
     MappingNames mappings;  // Null: it has left the file, but its last poll is under way.
     bool polling = false;
@@ -85,7 +86,7 @@ class Rounds {
   void Postpone(const Asks& asks);
   void OnVerdict(const std::string& table, const MappingNames& mappings, const Ask& ask,
                  const WaitRoom::Verdict& verdict);
-  // For a table with more rows set aside than an answer can name.
+  // For ranges, and for a table with more rows set aside than an answer can name.
   void AnswerByKeys(const std::string& table, const MappingNames& mappings, const Ask& ask,
                     api::RelayRequest pass);
   void Fail(const std::string& table, const Ask& ask, api::NotFresh::Reason reason,

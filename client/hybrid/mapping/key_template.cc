@@ -57,4 +57,10 @@ absl::StatusOr<std::string> KeyTemplate::Fill(const std::vector<std::string>& te
   return key;
 }
 
+std::string KeyTemplate::FillUnchecked(const std::vector<std::string>& texts) const {
+  std::string key = literals_[0];
+  for (size_t i = 0; i < columns_.size(); ++i) absl::StrAppend(&key, texts[i], literals_[i + 1]);
+  return key;
+}
+
 }  // namespace fastpath::hybrid

@@ -28,6 +28,8 @@ class KeyTemplate {
 
   // Takes one text for each column. InvalidArgument: one contains the separator that follows it.
   absl::StatusOr<std::string> Fill(const std::vector<std::string>& texts) const;
+  // The same without the check, so the result may be the key of another row.
+  std::string FillUnchecked(const std::vector<std::string>& texts) const;
 
  private:
   std::vector<std::string> columns_;

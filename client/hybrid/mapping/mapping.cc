@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/hybrid/mapping/sort_place.h"
 #include "partition/model/codec.h"
 #include "partition/model/encoded.h"
 #include "partition/model/key.h"
@@ -40,6 +41,13 @@ absl::Status CheckNested(const Value& value) {
 class BoundMapping::RowView {
  public:
   explicit RowView(const Row& row, const Row* before = nullptr) : row_(row), before_(before) {}
+
+  // The new row, or the old one of a deletion.
+  static RowView Of(const RowChange& change) {
+    const Row* const old = change.old ? &*change.old : nullptr;
+    const bool gone = change.kind == RowChange::Kind::kDelete && old != nullptr;
+    return gone ? RowView(*old) : RowView(change.now, old);
+  }
 
   // A value that did not change is in the old row, if PostgreSQL sent the column there.
   const Datum& operator[](size_t column) const {
@@ -141,11 +149,28 @@ absl::Status BoundMapping::AddKeyParts(const RowView& row, std::vector<Value>& p
 }
 
 std::vector<Value> BoundMapping::FittingKeyParts(const RowChange& change) const {
-  const Row* const old = change.old ? &*change.old : nullptr;
-  const bool gone = change.kind == RowChange::Kind::kDelete && old != nullptr;
   std::vector<Value> parts;
-  AddKeyParts(gone ? RowView(*old) : RowView(change.now, old), parts).IgnoreError();
+  AddKeyParts(RowView::Of(change), parts).IgnoreError();
   return parts;
+}
+
+std::optional<std::string> BoundMapping::UnfitSortPlace(const RowChange& change) const {
+  const RowView row = RowView::Of(change);
+  const KeyRule& rule = mapping_.key[1];
+  std::vector<std::string> texts;
+  for (const Source& source : key_[1]) {
+    const Datum& datum = row[source.column];
+    if (datum.kind != Datum::Kind::kText) return std::nullopt;
+    const absl::StatusOr<Value> value = source.reader.Read(datum.text);
+    if (!value.ok() && rule.columns.bare()) {  // These keep their order of PostgreSQL.
+      if (datum.text == "-Infinity" || datum.text == "-infinity") return std::string();
+      if (datum.text == "Infinity" || datum.text == "infinity" || datum.text == "NaN")
+        return std::string(kLastSortPlace);
+    }
+    if (!value.ok() || rule.form == Form::kNumber) return std::nullopt;
+    texts.push_back(value->is(model::Type::kNumber) ? value->number().ToString() : value->text());
+  }
+  return rule.columns.FillUnchecked(texts).substr(0, kSortPlaceLimitBytes);
 }
 
 absl::StatusOr<client::Key> BoundMapping::KeyOf(const RowView& row) const {

@@ -40,6 +40,8 @@ class BoundMapping {
   absl::StatusOr<client::Key> KeyOf(const Row& row) const;
   // The values of the changed row's key, up to the first that no item can have.
   std::vector<model::Value> FittingKeyParts(const RowChange& change) const;
+  // The place (sort_place.h) of a row whose sort key does not fit. Nothing: it is unknown.
+  std::optional<std::string> UnfitSortPlace(const RowChange& change) const;
 
   // Names of the row for people, such as "id=7", each at most 300 bytes: the present one, and the
   // old one if the key changed. A row is set aside under such a name. Once Fastpath has a change,

@@ -9,12 +9,15 @@
 namespace fastpath::hybrid {
 
 void AsideKeys::Add(const std::string& mapping, const KeyHashes& row) {
-  ++rows_[mapping][row.partition][row.sort];
+  Partition& rows = rows_[mapping][row.partition];
+  ++rows.sorts[row.sort];
+  ++rows.places[row.place];
 }
 
 void AsideKeys::Remove(const std::string& mapping, const KeyHashes& row) {
   auto& partitions = rows_.at(mapping);
-  auto& sorts = partitions.at(row.partition);
+  auto& [sorts, places] = partitions.at(row.partition);
+  if (--places.at(row.place) == 0) places.erase(row.place);
   if (--sorts.at(row.sort) == 0) sorts.erase(row.sort);
   if (sorts.empty()) partitions.erase(row.partition);
   if (partitions.empty()) rows_.erase(mapping);
@@ -27,10 +30,10 @@ std::optional<std::vector<uint64_t>> AsideKeys::Hashes(
   for (const std::string& mapping : mappings) {
     const auto found = rows_.find(mapping);
     if (found == rows_.end()) continue;
-    for (const auto& [partition, sorts] : found->second) {
+    for (const auto& [partition, rows] : found->second) {
       if (!partition) return std::nullopt;
       hashes.insert(*partition);
-      for (const auto& [sort, count] : sorts) {
+      for (const auto& [sort, count] : rows.sorts) {
         if (!sort) whole.push_back(*partition);
         if (sort) hashes.insert(requests::AsideMark(*partition));
         if (sort && *sort != requests::kUnfitKeyHash)
@@ -43,14 +46,18 @@ std::optional<std::vector<uint64_t>> AsideKeys::Hashes(
   return std::vector(hashes.begin(), hashes.end());
 }
 
-bool AsideKeys::Meets(const std::vector<std::string>& mappings, const KeyHashes& read) const {
+bool AsideKeys::Meets(const std::vector<std::string>& mappings, const ReadReach& read) const {
   return std::ranges::any_of(mappings, [&](const std::string& mapping) {
     const auto found = rows_.find(mapping);
     if (found == rows_.end()) return false;
     if (!read.partition || found->second.contains(std::nullopt)) return true;
-    const auto sorts = found->second.find(read.partition);
-    return sorts != found->second.end() && (!read.sort || sorts->second.contains(std::nullopt) ||
-                                            sorts->second.contains(read.sort));
+    const auto rows = found->second.find(read.partition);
+    if (rows == found->second.end()) return false;
+    const auto& [sorts, places] = rows->second;
+    if (read.sort) return sorts.contains(std::nullopt) || sorts.contains(read.sort);
+    if (!places.begin()->first) return true;  // An unknown place sorts first.
+    const auto next = places.lower_bound(read.range.begin);
+    return next != places.end() && (!read.range.end || next->first < read.range.end);
   });
 }
 

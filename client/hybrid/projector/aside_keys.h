@@ -1,6 +1,6 @@
 // The keys of the rows that are set aside, for the question which fresh reads could miss one.
 //
-// Pure. One owner at a time. Memory: at most an entry for each row.
+// Pure. One owner at a time. Memory: at most two entries for each row.
 #pragma once
 
 #include <cstddef>
@@ -14,6 +14,19 @@
 
 namespace fastpath::hybrid {
 
+// The places (mapping/sort_place.h) from `begin` to before `end`.
+struct SortPlaces {
+  std::string begin = {};
+  std::optional<std::string> end = {};
+};
+
+// An item, or a range of a partition, that a read asks for. The hashes are as in KeyHashes.
+struct ReadReach {
+  std::optional<uint64_t> partition = {};
+  std::optional<uint64_t> sort = {};
+  SortPlaces range = {};  // It counts only without `sort`.
+};
+
 class AsideKeys {
  public:
   void Add(const std::string& mapping, const KeyHashes& row);
@@ -21,13 +34,18 @@ class AsideKeys {
 
   // For a barrier's answer. Nothing: a partition is unknown, or the hashes are too many.
   std::optional<std::vector<uint64_t>> Hashes(const std::vector<std::string>& mappings) const;
-  // Whether the answer to a read of this item or partition could hold one of the rows.
-  bool Meets(const std::vector<std::string>& mappings, const KeyHashes& read) const;
+  // Whether the answer to this read could hold one of the rows.
+  bool Meets(const std::vector<std::string>& mappings, const ReadReach& read) const;
 
  private:
   using Hash = std::optional<uint64_t>;
-  // The number of rows by mapping, partition and sort key. No map in it is empty.
-  std::map<std::string, std::map<Hash, std::map<Hash, size_t>>> rows_;
+  // The numbers of a partition's rows, by the hash and by the place of their sort keys.
+  struct Partition {
+    std::map<Hash, size_t> sorts;
+    std::map<std::optional<std::string>, size_t> places;
+  };
+  // By mapping and partition. No map in it is empty.
+  std::map<std::string, std::map<Hash, Partition>> rows_;
 };
 
 }  // namespace fastpath::hybrid

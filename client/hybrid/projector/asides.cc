@@ -68,7 +68,7 @@ std::vector<Aside> Asides::Before(const std::string& mapping, const Position& be
   std::lock_guard lock(mutex_);
   for (const auto& [name, entry] : entries_) {
     if (name.first != mapping || entry.noted >= before) continue;
-    notes.push_back({mapping, name.second, entry.noted, {}});
+    notes.push_back({mapping, name.second, entry.noted, {}, entry.key});
   }
   return notes;
 }
@@ -78,7 +78,7 @@ std::optional<std::vector<uint64_t>> Asides::Hashes(const std::vector<std::strin
   return keys_.Hashes(mappings);
 }
 
-bool Asides::Meets(const std::vector<std::string>& mappings, const KeyHashes& read) {
+bool Asides::Meets(const std::vector<std::string>& mappings, const ReadReach& read) {
   std::lock_guard lock(mutex_);
   return keys_.Meets(mappings, read);
 }

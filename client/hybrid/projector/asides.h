@@ -49,7 +49,7 @@ class Asides {
   std::vector<Aside> Before(const std::string& mapping, const Position& before);
   // As those of AsideKeys.
   std::optional<std::vector<uint64_t>> Hashes(const std::vector<std::string>& mappings);
-  bool Meets(const std::vector<std::string>& mappings, const KeyHashes& read);
+  bool Meets(const std::vector<std::string>& mappings, const ReadReach& read);
 
  private:
   using Name = std::pair<std::string, std::string>;  // The mapping, and NotedRow.

@@ -1,8 +1,11 @@
 #include "client/hybrid/projector/notes.h"
 
+#include <algorithm>
 #include <cstddef>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/hybrid/mapping/sort_place.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/state/record_fields.h"
 #include "client/pages.h"
@@ -10,6 +13,7 @@
 #include "partition/model/encoded.h"
 #include "partition/model/key.h"
 #include "partition/requests/aside_hashes.h"
+#include "partition/requests/barrier_range.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -23,12 +27,41 @@ uint64_t HashOfKeyValue(const client::Value& value) {
   return model::KeyHash(part);
 }
 
-std::optional<uint64_t> HashOfAskedValue(const std::string& encoded) {
+std::optional<client::Value> AskedKeyValue(const std::string& encoded) {
   const absl::StatusOr<client::Value> value = model::DecodeValue(encoded);
   const bool fits =
       value.ok() && (value->is(model::Type::kNumber) || value->is(model::Type::kString) ||
                      value->is(model::Type::kBinary));
-  return fits ? std::optional(HashOfKeyValue(*value)) : std::nullopt;
+  if (!fits) return std::nullopt;
+  return *value;
+}
+
+std::optional<uint64_t> HashOfAskedValue(const std::string& encoded) {
+  const std::optional<client::Value> value = AskedKeyValue(encoded);
+  return value ? std::optional(HashOfKeyValue(*value)) : std::nullopt;
+}
+
+// Requires NamesRange. A zero byte after a place gives the next one.
+SortPlaces AskedSortPlaces(const api::BarrierRequest& request) {
+  const auto excluded = [&](int bound) {
+    return std::any_of(request.keys().begin() + 2, request.keys().end(), [&](const api::Key& key) {
+      return key.sort() == request.keys(bound).sort();
+    });
+  };
+  SortPlaces range;
+  const std::optional<client::Value> low = AskedKeyValue(request.keys(0).sort());
+  if (low) range.begin = SortPlaceOf(*low);
+  if (const std::optional<client::Value> high = AskedKeyValue(request.keys(1).sort())) {
+    std::string end = SortPlaceOf(*high);
+    if (range.begin.starts_with(end)) {
+      end.resize(kSortPlaceLimitBytes + 1, '\xff');
+    } else if (!excluded(1)) {
+      end.push_back('\0');
+    }
+    range.end = std::move(end);
+  }
+  if (low && excluded(0)) range.begin.push_back('\0');
+  return range;
 }
 
 }  // namespace
@@ -40,25 +73,30 @@ std::string NotedRow(const std::string& row) {
 }
 
 KeyHashes HashesOf(const client::Key& key) {
-  return {HashOfKeyValue(key.partition),
-          key.sort ? std::optional(HashOfKeyValue(*key.sort)) : std::nullopt};
+  if (!key.sort) return {HashOfKeyValue(key.partition)};
+  return {HashOfKeyValue(key.partition), HashOfKeyValue(*key.sort), SortPlaceOf(*key.sort)};
 }
 
 KeyHashes HashesOf(const BoundMapping& mapping, const RowChange& row) {
   const std::vector<client::Value> parts = mapping.FittingKeyParts(row);
   if (parts.empty()) return {requests::kUnfitKeyHash};
   if (mapping.mapping().key.size() == 1) return {HashOfKeyValue(parts[0])};
-  return {HashOfKeyValue(parts[0]),
-          parts.size() == 1 ? requests::kUnfitKeyHash : HashOfKeyValue(parts[1])};
+  if (parts.size() == 1)
+    return {HashOfKeyValue(parts[0]), requests::kUnfitKeyHash, mapping.UnfitSortPlace(row)};
+  return {HashOfKeyValue(parts[0]), HashOfKeyValue(parts[1]), SortPlaceOf(parts[1])};
 }
 
-std::vector<KeyHashes> HashesOf(const api::BarrierRequest& request) {
-  std::vector<KeyHashes> hashes;
-  for (const api::Key& key : request.keys()) {
-    hashes.push_back({HashOfAskedValue(key.partition()),
-                      request.whole_partitions() ? std::nullopt : HashOfAskedValue(key.sort())});
+std::vector<ReadReach> ReachesOf(const api::BarrierRequest& request) {
+  if (requests::NamesRange(request)) {
+    return {ReadReach{HashOfAskedValue(request.keys(0).partition()), std::nullopt,
+                      AskedSortPlaces(request)}};
   }
-  return hashes;
+  std::vector<ReadReach> reaches;
+  for (const api::Key& key : request.keys()) {
+    reaches.push_back({HashOfAskedValue(key.partition()),
+                       request.whole_partitions() ? std::nullopt : HashOfAskedValue(key.sort())});
+  }
+  return reaches;
 }
 
 absl::Status ReadNotes(client::Client& client, const std::string& pair,
@@ -74,6 +112,7 @@ absl::Status ReadNotes(client::Client& client, const std::string& pair,
       KeyHashes key;
       if (note.Find("partition") != nullptr) key.partition = NumberAt(note, "partition");
       if (note.Find("sort") != nullptr) key.sort = NumberAt(note, "sort");
+      if (note.Find("place") != nullptr) key.place = TextAt(note, "place");
       take({TextAt(note, "mapping"), TextAt(note, "row"),
             Position::Decode(TextAt(note, "position")).value_or(Position{}), TextAt(note, "reason"),
             key});

@@ -14,6 +14,7 @@
 #include "absl/status/statusor.h"
 #include "client/client.h"
 #include "client/hybrid/mapping/mapping.h"
+#include "client/hybrid/projector/aside_keys.h"
 #include "client/hybrid/state/records.h"
 
 namespace fastpath::hybrid {
@@ -24,7 +25,7 @@ std::string NotedRow(const std::string& row);
 
 KeyHashes HashesOf(const client::Key& key);
 KeyHashes HashesOf(const BoundMapping& mapping, const RowChange& row);
-std::vector<KeyHashes> HashesOf(const api::BarrierRequest& request);
+std::vector<ReadReach> ReachesOf(const api::BarrierRequest& request);
 
 // Calls `take` for each note of the pair, in no order. A pair that never ran has none.
 absl::Status ReadNotes(client::Client& client, const std::string& pair,

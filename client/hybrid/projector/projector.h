@@ -98,7 +98,7 @@ class Projector {
   std::optional<std::vector<uint64_t>> HashesSetAside(const std::vector<std::string>& mappings) {
     return asides_.Hashes(mappings);
   }
-  bool MeetsSetAside(const std::vector<std::string>& mappings, const KeyHashes& read) {
+  bool MeetsSetAside(const std::vector<std::string>& mappings, const ReadReach& read) {
     return asides_.Meets(mappings, read);
   }
 

@@ -457,6 +457,7 @@ client::Operation<client::WriteAnswer> Records::SetAside(const Aside& aside) {
                                 {"reason", aside.reason}});
   if (aside.key.partition) item.Set("partition", Literal(*aside.key.partition).value());
   if (aside.key.sort) item.Set("sort", Literal(*aside.key.sort).value());
+  if (aside.key.place) item.Set("place", Value::Binary(*aside.key.place));
   return client_->Put(kPairTable, item, AttrNotExists(kKey) || Attr("position") <= position);
 }
 

@@ -12,7 +12,8 @@
 //                           tolerated: L of S, cause: S, repair: S, prefixes: L of S,
 //                           retired: L of S, seeded: L of S, doubts_drafts: BOOL, secrets: L of S,
 //                           gap_first: N, gap_end: N, gap_snapshot: S}
-//   PAIR/aside/NAME/ROW    {mapping: S, row: S, position: B, reason: S, partition: N, sort: N}
+//   PAIR/aside/NAME/ROW    {mapping: S, row: S, position: B, reason: S, partition: N, sort: N,
+//                           place: B}
 //   PAIR/status            bulletin.h
 //   PAIR/verify/NAME       verify/round.h
 //   PAIR/definition        state/definition.h
@@ -136,6 +137,8 @@ struct MappingRecord {
 struct KeyHashes {
   std::optional<uint64_t> partition = {};
   std::optional<uint64_t> sort = {};
+  // The place among the sort keys (mapping/sort_place.h). Nothing: any range may have the row.
+  std::optional<std::string> place = {};
 };
 
 // A row that Fastpath does not take.

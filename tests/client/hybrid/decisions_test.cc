@@ -200,8 +200,11 @@ struct ReusedKeyModel {
 TEST(PairDecisions, NoDraftReachesAnotherRow) { TryAllSequences(ReusedKeyModel(), "ksrcxwd", 9); }
 
 struct AsideKeysModel {
-  static constexpr KeyHashes kRows[] = {
-      {11, 5}, {11, requests::kUnfitKeyHash}, {11}, {12, 6}, {requests::kUnfitKeyHash}};
+  static inline const KeyHashes kRows[] = {{11, 5, "m"},
+                                           {11, requests::kUnfitKeyHash, ""},
+                                           {11},
+                                           {12, 6, "c"},
+                                           {requests::kUnfitKeyHash}};
 
   bool On(char event) {
     const int row = event - '0';
@@ -218,10 +221,20 @@ struct AsideKeysModel {
     Expect({12, 5}, {});
     Expect({12}, {3});
     Expect({13}, {});
+    ExpectRange({"", "m"}, {1, 2});
+    ExpectRange({"a", "m"}, {2});
+    ExpectRange({"m"}, {0, 2});
+    ExpectRange({"n"}, {2});
     return true;
   }
 
-  void Expect(const KeyHashes& read, const std::set<int>& rows) const {
+  void ExpectRange(const SortPlaces& range, const std::set<int>& rows) const {
+    const bool meets = std::ranges::any_of(rows, [&](int row) { return aside.contains(row); });
+    const ReadReach read{11, std::nullopt, range};
+    EXPECT_EQ(keys.Meets({"even", "odd"}, read), meets);
+  }
+
+  void Expect(const ReadReach& read, const std::set<int>& rows) const {
     const bool meets = std::ranges::any_of(rows, [&](int row) { return aside.contains(row); });
     const std::vector<uint64_t> hashes = keys.Hashes({"even", "odd"}).value();
     EXPECT_EQ(hashes.empty(), aside.empty());

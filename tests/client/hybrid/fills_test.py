@@ -97,10 +97,11 @@ class Keys(Case):
         self.goods(rows=20)
         self.sql(self.ballast())
         self.start()
-        wide = {name: read for name, read in self.reads(indexes=True).items() if "Scan" in name or "index" in name}
+        wide = {name: read for name, read in self.reads(indexes=True).items() if "Scan" in name or "global index" in name}
         for row, name in enumerate(sorted(self.reads().keys() - wide.keys()), 1):
             self.assertIsNone(self.price(row, consistent=False))
             self.assertEqual(answer(self.reads(row)[name]), row, name)
+        self.assertEqual(answer(self.reads(9, indexes=True)["Query of a local index"]), 9)
         self.assert_price(None, row=21)
         self.assert_price(1)
         before = self.fetched()

@@ -660,6 +660,14 @@ class RowsSetAside(fresh_reads.Case):
         self.assert_all_get(78, self.reads(indexes=True))
         self.assert_price(None, row=6)
 
+    def test_many_rows_fail_no_local_index_of_another_partition(self) -> None:
+        last = effort.amount(300, 5000)
+        self.make_indexed()
+        self.goods("id int PRIMARY KEY, name text, price numeric", rows=last + 1)
+        self.sql(f"UPDATE $t SET price = 77; UPDATE $t SET price = 'NaN' WHERE id <= {last}")
+        self.follow(mapping())
+        self.assert_only_these_fail(range(last, last + 1))
+
     def test_many_or_unfit_keys_fail_no_other_row(self) -> None:
         self.goods("id numeric PRIMARY KEY, name text, price numeric", rows=102)
         self.sql("UPDATE $t SET price = 'NaN' WHERE id BETWEEN 2 AND 101")  # The copy sets these aside.
@@ -685,7 +693,8 @@ class RowsSetAside(fresh_reads.Case):
         self.fastpath("item", "update", "fastpath_pair", "--key", '"$t/aside/$t/id=1"', "--update", "REMOVE #p",
                       "--names", '{"#p": "partition"}')
         self.daemon.start()
-        self.assert_fails("set_aside", "without a known key", row=2)
+        self.assert_price(77, row=2)
+        self.assert_fails("set_aside")
         self.sql("UPDATE $t SET price = 2")
         self.assert_price(77)
 

@@ -6,6 +6,8 @@ import json
 import subprocess
 import threading
 
+from boto3.dynamodb.conditions import Key
+
 import both_stores
 import drafts
 import fresh_reads
@@ -68,6 +70,54 @@ class UnfitKeys(Case):
         self.assert_refused(lambda: self.query("2"))
         self.assert_refused(lambda: self.table.scan(ConsistentRead=True))
 
+    def assert_range(self, condition, count, **options):
+        """Queries person 2. Without a count, the query has to fail."""
+        def read():
+            keys = Key("person").eq("2") & condition if condition else Key("person").eq("2")
+            return self.table.query(KeyConditionExpression=keys, ConsistentRead=True, **options)["Count"]
+        if count is None:
+            self.assert_refused(read)
+        else:
+            self.assertEqual(fresh_reads.answer(read), count)
+
+    def test_a_range_fails_only_if_it_has_the_row(self):
+        self.init("ranges", "person text, tag text, score numeric, PRIMARY KEY (person, tag)", "(2, 'a'), (2, 'n'), (2, 'ok'), (2, 'z')")
+        tag = Key("tag")
+        for rows in ("VALUES (2, '', 0), (2, 'nan', 'NaN'), (2, repeat('x', 1100), 0)",
+                     "SELECT 2, 'nan' || n, 'NaN' FROM generate_series(1, 200) n"):
+            self.sql("INSERT INTO @ " + rows)
+            for condition, count in ((tag.begins_with("o"), 1), (tag.between("a", "nam"), 2), (tag.between("n", "n"), 1), (tag.gt("y"), 1),
+                                     (tag.between("o", "x" * 1024), 1), (tag.gt("x" * 1024), None), (tag.begins_with("n"), None),
+                                     (tag.begins_with("xx"), None), (tag.between("a", "nan"), None), (tag.lt("a"), None)):
+                self.assert_range(condition, count)
+            for condition, after, forward, count in ((None, "y", True, 1), (None, "y", False, None), (tag.lt("nan"), "a", True, 1),
+                                                     (tag.begins_with("n"), "n", True, None), (tag.begins_with("n"), "nb", True, 0),
+                                                     (tag.begins_with("n"), "nan", False, 1), (tag.begins_with("n"), "nb", False, None)):
+                self.assert_range(condition, count, ExclusiveStartKey={"person": "2", "tag": after}, ScanIndexForward=forward)
+
+    def test_ranges_of_numbers(self):
+        self.init("levels", "person text, n numeric, score numeric, PRIMARY KEY (person, n)", "(2, 9, 0), (2, 10, 'NaN'), (2, 100, 0)")
+        n = Key("n")
+        for condition, count in ((n.lt(10), 1), (n.lte(10), None), (n.gt(10), 1), (n.gte(10), None), (n.between(-5, 11), None)):
+            self.assert_range(condition, count)
+        self.sql("INSERT INTO @ VALUES (2, 'Infinity')")
+        self.assert_range(n.between(11, 1000), 1)
+        self.assert_range(n.gt(10), None)
+
+    def test_a_note_without_a_key_is_renewed_once(self):
+        self.init("noted", "person text, tag text, PRIMARY KEY (person, tag)", "(1, 'ok'), (2, 'ok'), (2, '')")
+        self.assert_only_the_lists_of_person_2_fail(tag="ok")
+        with self.daemon_down():  # The note becomes one of release 0.3.
+            both_stores.dynamodb(self.world.fastpath).Table("fastpath_pair").update_item(
+                Key={"key": "noted/aside/noted/person=2 tag="}, ConditionExpression="attribute_exists(#p)",
+                UpdateExpression="REMOVE #p, #s, #l", ExpressionAttributeNames={"#p": "partition", "#s": "sort", "#l": "place"})
+        self.assert_only_the_lists_of_person_2_fail(tag="ok")
+        pair.eventually("the copy ends", lambda: self.status()["mappings"][0]["state"] == "live")
+        self.daemon.end()
+        self.start()
+        self.assert_range(Key("tag").gt("a"), 1)
+        self.assertEqual(self.daemon.count("backfill_needed"), 2)
+
     def test_a_read_fails_only_if_it_could_hold_the_row(self):
         told = self.init("tags", "person text, tag text, score numeric, PRIMARY KEY (person, tag)", "(1, 'ok'), (2, 'ok')")
         for rows in ("VALUES (2, ''), (2, repeat('x', 1100))", "VALUES ('', 'ok', 0), ('2', 'nan', 'NaN')",
@@ -85,6 +135,8 @@ class UnfitKeys(Case):
         self.daemon.end()
         self.start()
         self.assert_only_the_lists_of_person_2_fail(tag_n="C#1")
+        self.assert_range(Key("tag_n").between("C#0", "C#9"), 1)
+        self.assert_range(Key("tag_n").begins_with("C##"), None)
         self.assertIn('"tag" contains #', told)
 
 
