@@ -19,7 +19,8 @@ constexpr Micros kHandshakeTimeout_us = 3'000'000;
 constexpr size_t kWaitingLimitBytes = 4u << 20;
 constexpr size_t kBatchLimitBytes = 8u << 20;  // Well below the frame limit.
 constexpr char kWithdrawn[] = "this process is a duplicate, and has withdrawn";
-constexpr size_t kHelloPaddingBytes = 2048;  // More than a packet of Ethernet.
+// This is more than a jumbo packet, and less than TCP sends before its first acknowledgement.
+constexpr size_t kHelloPaddingBytes = 10u << 10;
 
 // A link that loses large packets must not come up: its first heartbeats would make the other node
 // ready, and its first entries would block it. Parsers keep only the last value of a field.
@@ -283,7 +284,11 @@ void Transport::Link::Fail(std::vector<Pending> calls, const absl::Status& why) 
 void Transport::Link::Tick(Micros now) {
   const bool greeting = state_ == State::kConnecting || state_ == State::kGreeting;
   if (greeting && dialled_at_ + kHandshakeTimeout_us < now) {
-    Down(absl::DeadlineExceededError("no handshake in time"));
+    const char* cause =
+        state_ == State::kGreeting
+            ? ": the node is frozen, or the link is congested or loses large packets (MTU)"
+            : "";
+    Down(absl::DeadlineExceededError(absl::StrCat("no handshake in time", cause)));
   }
   std::vector<Pending> overdue;
   for (auto it = calls_.begin(); it != calls_.end();) {

@@ -159,10 +159,10 @@ class Sick(unittest.TestCase):
                 return "follows no group yet" in text
         self.start()
         self.sick.end()
-        self.sick.proxies["peer"].packet_bytes = 1400
+        self.sick.proxies["peer"].packet_bytes = 8900  # Only full jumbo packets are lost.
         Node.start(self.sick, wait=False)
         eventually("it says why", says_why)
-        eventually("its link fails", lambda: says_why() and "no handshake in time" in self.other.log())
+        eventually("its link fails", lambda: says_why() and "loses large packets" in self.other.log())
         self.sick.proxies["peer"].packet_bytes = math.inf
         eventually("it is ready", lambda: self.sick.ask("/readyz")[0] == 200)
 
