@@ -23,6 +23,14 @@ install(PROGRAMS fastpathd-mounts DESTINATION lib/systemd/system-generators COMP
 install(FILES fastpath-pair.service DESTINATION lib/systemd/system COMPONENT pair)
 install(FILES fastpath-trigger@.service fastpath-mirror@.service fastpath-clock.service DESTINATION lib/systemd/system COMPONENT cli)
 install(PROGRAMS fastpath-wait-for-clock DESTINATION lib/systemd COMPONENT cli)
+# The pair's package needs no other one, so it has both files under names of its own.
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS fastpath-clock.service)
+file(READ fastpath-clock.service clock_unit)
+string(REPLACE "fastpath-wait-for-clock" "fastpath-pair-wait-for-clock" clock_unit "${clock_unit}")
+string(REPLACE "man:fastpathd" "man:fastpath-pair" clock_unit "${clock_unit}")
+file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/fastpath-pair-clock.service "${clock_unit}")
+install(FILES ${CMAKE_CURRENT_BINARY_DIR}/fastpath-pair-clock.service DESTINATION lib/systemd/system COMPONENT pair)
+install(PROGRAMS fastpath-wait-for-clock RENAME fastpath-pair-wait-for-clock DESTINATION lib/systemd COMPONENT pair)
 install(FILES fastpathd.toml DESTINATION ${CMAKE_INSTALL_SYSCONFDIR}/fastpath COMPONENT server)
 install(FILES pair.toml DESTINATION ${CMAKE_INSTALL_SYSCONFDIR}/fastpath COMPONENT pair)
 install(DIRECTORY ${CMAKE_SOURCE_DIR}/cluster/monitoring

@@ -28,6 +28,7 @@ step "the pair: the configuration's own example"
 sed -i '0,/^#key/ s/^#\([^ ]\)/\1/' /etc/fastpath/pair.toml
 quietly systemctl enable --now fastpath-pair
 wait_for has 1 10
+unit=fastpath-pair-clock expect_said exited of SubState
 sql -d shop -c 'INSERT INTO orders VALUES (2, 20)' -c 'UPDATE orders SET total = 11 WHERE id = 1'
 wait_for has 2 20
 wait_for has 1 11

@@ -10,7 +10,7 @@ trap 'rm -r "$work"' EXIT
 cd "$work"
 
 for unit in "$package"/*.service; do
-  [[ $unit == */fastpath-clock.service || $(grep -cE '^(After|Wants)=.* fastpath-clock.service' "$unit") == 2 ]] ||
+  [[ $unit == */fastpath-clock.service || $(grep -cE '^(After|Wants)=.* fastpath-(pair-)?clock.service' "$unit") == 2 ]] ||
     fail "$unit does not wait for the clock"
 done
 

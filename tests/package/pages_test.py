@@ -1,10 +1,11 @@
-"""Each package, installed alone, has its pages at their released paths, and all their links lead somewhere.
+"""Each package, installed alone, has its pages at their released paths, and all their links lead somewhere. Its units lack nothing.
 
     pages_test.py CMAKE BUILD
 """
 
 import os
 import pathlib
+import re
 import subprocess
 import sys
 import tempfile
@@ -34,6 +35,8 @@ class Pages(unittest.TestCase):
         with tempfile.TemporaryDirectory(dir=BUILD) as stage:
             subprocess.run([CMAKE, "--install", BUILD, "--prefix", "/usr", "--component", component],
                            env=os.environ | {"DESTDIR": stage}, stdout=subprocess.DEVNULL, check=True)
+            if component != "server":  # That package depends on the command line's.
+                self.check_units(pathlib.Path(stage))
             installed = Installed(pathlib.Path(stage, "usr/share/doc", package))
             self.assertLessEqual({f"{name}.md" for name in names}, installed.paths)
             pages = sorted(path for path in installed.paths if path.endswith(".md"))
@@ -44,6 +47,14 @@ class Pages(unittest.TestCase):
             for copy in (installed.text(f"{names[0]}.md"), installed.text(f"manual/{source}")):
                 self.assertEqual(links_to_pages(copy), links_to_pages(original))
                 self.assertEqual(links.FENCE.findall(copy), links.FENCE.findall(original))
+
+    def check_units(self, stage):
+        for unit in stage.glob("usr/lib/systemd/system/*.service"):
+            text = unit.read_text(encoding="utf-8")
+            for wanted in re.findall(r"(?m)^Wants=.*(fastpath\S+)", text):
+                self.assertTrue(unit.with_name(wanted).exists(), f"{unit.name} lacks {wanted}")
+            for program in re.findall(r"(?m)^ExecStart=/(usr/\S*fastpath\S*)", text):
+                self.assertTrue(os.access(stage / program, os.X_OK), f"{unit.name} lacks {program}")
 
     def test_server(self):
         self.check("server", "fastpath-server", "cluster/RUNBOOK.md", ["RUNBOOK", "README", "DEPLOYING", "OPERATING"])
