@@ -82,7 +82,8 @@ void Links::Adopt(Link& link, std::unique_ptr<Channel> channel) {
   const auto on_close = [this, find, closed = link.channel.get()](const absl::Status& why) {
     const std::shared_ptr<Link> same = find();
     if (same && (same->channel.get() == closed || same->awaits_old_channel())) {
-      Break(*same, std::string(why.message()));
+      // The address may be gone with its node, and then the next dial hangs.
+      BreakSilent(*same, std::string(why.message()));
     }
   };
   const auto on_part = [this, find] {

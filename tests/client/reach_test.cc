@@ -102,6 +102,23 @@ TEST_P(Reach, AConnectionStaysIfItsRenewalFails) {
   EXPECT_EQ(world.node(1).dials, dials + 1);
 }
 
+TEST_P(Reach, NoReadWaitsForANodeThatHasLeftWithItsAddress) {
+  world.script = nullptr;
+  Start();
+  const auto read_often = [this] {
+    for (int i = 0; i < 40; ++i) {
+      world.RunFor(kSecond / 20);
+      const auto get = CallCore(world, *core, GetOf("k", true), Target::Key(), kSecond / 2);
+      EXPECT_EQ(Await(get).outcome, Outcome::kOk);
+    }
+  };
+  read_often();
+  ASSERT_GT(CallsAt(3), 0u);
+  world.node(3).gone = true;
+  world.Reset(3);
+  read_often();
+}
+
 TEST_P(Reach, AForeignNodeGetsNoCallAndTheOthersGoOn) {
   Start();
   ASSERT_EQ(Put().outcome, Outcome::kOk);

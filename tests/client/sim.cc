@@ -104,6 +104,7 @@ void SimWorld::Dial(const std::string& address,
     for (auto& [id, node] : nodes_) {
       if (node.address != address) continue;
       ++node.dials;
+      if (node.gone) return;
       if (!node.up) break;
       auto conn = std::make_shared<Conn>();
       node.conns.push_back(conn);

@@ -55,6 +55,7 @@ class SimWorld : public Clock, public Random, public Executor, public Dialer {
     bool full = false;     // Closes each connection after a frame that answers no request.
     bool silent = false;   // Reads but never answers, like a paused process.
     bool clogged = false;  // Takes no more bytes, but its answers still arrive.
+    bool gone = false;     // A dial never ends, as at the address of a deleted pod.
     bool refuses_key = false;
     std::optional<api::Map> own_map;  // It belongs to another cluster.
     uint64_t dials = 0;

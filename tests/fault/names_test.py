@@ -131,6 +131,24 @@ class Rollout(Case):
             self.server.names[pod.name] = pod.ip
             pod.serves_once_ready()
 
+    def test_a_dial_to_a_silent_address_goes_on_to_the_new_one(self):
+        pods = self.cluster()
+        pods[1].kill()
+        pods[2].kill()
+        # A listener whose queue is full drops packets, as the address of a deleted pod does.
+        silent = (next(ADDRESSES), pods[0].ports["peer"])
+        self.enterContext(socket.create_server(silent, backlog=0))
+        self.enterContext(socket.create_connection(silent))
+
+        def needs_one_dial():
+            self.server.names[pods[0].name] = silent[0]
+            pods[2].restart()
+            eventually("it dials", lambda: subprocess.check_output(["ss", "-Htn", "state", "syn-sent", "dst", silent[0]]))
+            self.server.names[pods[0].name] = pods[0].ip
+            pods[2].await_ready()
+            return "peer_lost node=1" not in pods[2].log()
+        eventually("no dial times out", needs_one_dial)  # On a busy machine, one may.
+
 
 class OtherServers(Case):
     def expect_calls(self, command, **variables):

@@ -19,6 +19,8 @@ namespace fastpath::client::internal {
 namespace {
 
 constexpr std::chrono::milliseconds kNextAddressPause{200};
+// A fresh read must have time to reach a leader at its new address.
+constexpr std::chrono::milliseconds kNextLookUpPause{250};
 // Below the shortest timeout of a link, whose error would not name the cause.
 constexpr std::chrono::milliseconds kFirstLookUpWait{800};
 constexpr std::chrono::microseconds kShortestLookUpPause{200};
@@ -95,6 +97,7 @@ void Connector::Start(const HostPort& target, size_t turn, Done done) {
     return TryAll(absl::InvalidArgumentError(absl::StrCat("\"", target.port, "\" is not a port")));
   }
   port_ = static_cast<uint16_t>(port);
+  if (!names::IsIpAddress(target.host)) name_ = target.host;
   AwaitAddresses(names::LookUp(target.host, names::kPatienceForNodes), names::LookUp::Clock::now());
 }
 
@@ -110,17 +113,28 @@ void Connector::AwaitAddresses(const names::LookUp& look_up,
 }
 
 void Connector::TryAll(const absl::StatusOr<names::Addresses>& found) {
-  name_problem_ = found.ok() ? found->doubt : std::string(found.status().message());
-  for (size_t i = 0; found.ok() && i < found->ips.size(); ++i) {
-    asio::error_code error;
-    const auto ip = asio::ip::make_address(found->ips[(turn_ + i) % found->ips.size()], error);
-    if (!error) addresses_.emplace_back(ip, port_);
-  }
-  if (!addresses_.empty()) return TryNext();
+  if (found.ok() && AddNew(*found)) return TryNext();
+  if (!addresses_.empty()) return LookUpAgainLater();
+  name_problem_ = std::string(found.status().message());
   asio::post(io_, [self = shared_from_this()] {
     asio::ip::tcp::socket none(self->io_);
-    self->Ended(none, asio::error::host_not_found);
+    self->Ended(0, none, asio::error::host_not_found);
   });
+}
+
+bool Connector::AddNew(const names::Addresses& found) {
+  name_problem_ = found.doubt;
+  const size_t known = addresses_.size();
+  for (size_t i = 0; i < found.ips.size(); ++i) {
+    asio::error_code error;
+    const auto ip = asio::ip::make_address(found.ips[(turn_ + i) % found.ips.size()], error);
+    const asio::ip::tcp::endpoint address(ip, port_);
+    if (!error && std::ranges::count(addresses_, address) == 0) addresses_.push_back(address);
+  }
+  if (addresses_.size() == known) return false;
+  first_current_ = known;
+  failures_ = 0;
+  return true;
 }
 
 std::string Connector::Explain(const std::string& of_socket) const {
@@ -136,26 +150,37 @@ void Connector::Cancel() {
 
 void Connector::TryNext() {
   if (!done_ || sockets_.size() == addresses_.size()) return;
-  const asio::ip::tcp::endpoint& address = addresses_[sockets_.size()];
+  const size_t index = sockets_.size();
+  const asio::ip::tcp::endpoint& address = addresses_[index];
   asio::ip::tcp::socket& socket = sockets_.emplace_back(io_);
-  const auto ended = [self = shared_from_this(), &socket](const asio::error_code& error) {
-    self->Ended(socket, error);
+  const auto ended = [self = shared_from_this(), index, &socket](const asio::error_code& error) {
+    self->Ended(index, socket, error);
   };
   if (const asio::error_code error = OpenClosedOnExec(socket, address.protocol())) {
     asio::post(io_, [ended, error] { ended(error); });
     return;
   }
   socket.async_connect(address, ended);
-  if (sockets_.size() == addresses_.size()) return;
+  if (sockets_.size() == addresses_.size()) return LookUpAgainLater();
   pause_.expires_after(kNextAddressPause);
   pause_.async_wait([self = shared_from_this()](const asio::error_code& cancelled) {
     if (!cancelled) self->TryNext();
   });
 }
 
-void Connector::Ended(asio::ip::tcp::socket& socket, const asio::error_code& error) {
-  if (!done_) return;
-  if (error && ++failures_ < addresses_.size()) return TryNext();
+void Connector::LookUpAgainLater() {
+  if (name_.empty()) return;
+  pause_.expires_after(kNextLookUpPause);
+  pause_.async_wait([self = shared_from_this()](const asio::error_code& cancelled) {
+    if (cancelled || !self->done_) return;
+    self->AwaitAddresses(names::LookUp(self->name_, names::kPatienceForNodes),
+                         names::LookUp::Clock::now());
+  });
+}
+
+void Connector::Ended(size_t index, asio::ip::tcp::socket& socket, const asio::error_code& error) {
+  if (!done_ || (error && index < first_current_)) return;
+  if (error && ++failures_ < addresses_.size() - first_current_) return TryNext();
   asio::ip::tcp::socket taken = std::move(socket);
   const Done done = std::move(done_);
   Cancel();

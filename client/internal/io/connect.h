@@ -1,6 +1,6 @@
 // Looks a host up, and connects to whichever of its addresses answers, for clients and nodes. It
 // begins with one, and adds the next after each failure and each pause without an answer (RFC
-// 8305).
+// 8305). While all are silent it looks the host up again, since a pod's old address never answers.
 //
 // Threads: its io_context's. Ownership: create it with std::make_shared; its handlers keep it
 // alive.
@@ -35,16 +35,22 @@ class Connector : public std::enable_shared_from_this<Connector> {
  private:
   void AwaitAddresses(const names::LookUp& look_up, names::LookUp::Clock::time_point began);
   void TryAll(const absl::StatusOr<names::Addresses>& found);
+  bool AddNew(const names::Addresses& found);  // False: all were known.
   void TryNext();
-  void Ended(asio::ip::tcp::socket& socket, const asio::error_code& error);
+  void LookUpAgainLater();
+  void Ended(size_t index, asio::ip::tcp::socket& socket, const asio::error_code& error);
 
   asio::io_context& io_;
   asio::steady_timer pause_;
+  std::string name_;  // It is empty if the target needs no look-up.
   uint16_t port_ = 0;
   size_t turn_ = 0;
   std::string name_problem_;
   std::vector<asio::ip::tcp::endpoint> addresses_;
   std::list<asio::ip::tcp::socket> sockets_;  // One for each address that was tried.
+  // The addresses before this index are from earlier look-ups. They may still answer, but the
+  // attempt fails once all later ones have failed.
+  size_t first_current_ = 0;
   size_t failures_ = 0;
   Done done_;
 };
