@@ -37,7 +37,7 @@ std::map<raft::NodeId, bool> LinkWatch::Unheard() const {
   const Micros now = env_.clock->Monotonic();
   std::map<raft::NodeId, bool> unheard;
   for (const auto& [node, since] : shares_since_) {
-    unheard[node] = now - std::max(since, env_.transport->HeardAt(node)) > kUnheardAfter_us;
+    unheard[node] = now - std::max(since, env_.transport->BytesArrivedAt(node)) > kUnheardAfter_us;
   }
   return unheard;
 }

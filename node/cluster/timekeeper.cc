@@ -45,10 +45,10 @@ std::string BehindWarning(const Timekeeper::Distances& distances) {
                       kClockAdvice);
 }
 
-std::string LatenessWarning(const HeardClock& latest) {
-  if (latest.doubt_us <= kLateMessages_us) return "";
-  return absl::StrCat("has a narrow or congested link to node ", latest.node, ": messages are ",
-                      DistanceInWords(latest.doubt_us),
+std::string LatenessWarning(const Transport::Lateness& late) {
+  if (late.by_us <= kLateMessages_us) return "";
+  return absl::StrCat("has a narrow or congested link from node ", late.from, ": messages are ",
+                      DistanceInWords(late.by_us),
                       " late. See 'A slow node' in the runbook (RUNBOOK.md)");
 }
 
@@ -81,7 +81,7 @@ void Timekeeper::Tick() {
   SpreadShift();
   const Distances distances = Measure();
   own_.Update(OwnClockWarning(distances), now);
-  late_.Update(LatenessWarning(env_.transport->MostDoubtedClock()), now);
+  late_.Update(LatenessWarning(env_.transport->WorstLateness()), now);
   ahead_.Update(AheadWarning(distances), now);
   behind_.Update(BehindWarning(distances), now);
 }
@@ -139,7 +139,7 @@ Timekeeper::Distances Timekeeper::Measure() const {
 void Timekeeper::Describe(api::StatusResult& status) const {
   const Distances distances = Measure();
   own_.AddTo(status, OwnClockWarning(distances));
-  late_.AddTo(status, LatenessWarning(env_.transport->MostDoubtedClock()));
+  late_.AddTo(status, LatenessWarning(env_.transport->WorstLateness()));
   ahead_.AddTo(status, AheadWarning(distances));
   behind_.AddTo(status, BehindWarning(distances));
 }

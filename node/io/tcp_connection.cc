@@ -75,6 +75,7 @@ struct TcpConnection::Core : std::enable_shared_from_this<Core> {
           shared->partial_bytes > shared->partial_limit_bytes) {
         return Fail(absl::ResourceExhaustedError("unfinished frames use too much memory"));
       }
+      if (partial_counted > 0 && handlers.on_part) handlers.on_part();
       if (got < shared->receive.size()) break;
     }
     if (closed) return;

@@ -21,7 +21,6 @@ struct HeardClock {
   int64_t offset_us = 0;  // How far it is ahead of ours.
   int64_t jump_us = 0;    // How far it is ahead of that node's steady clock.
   int64_t doubt_us = 0;   // Late messages may hide so much more offset.
-  raft::NodeId node = 0;
 
   // The part of the offset that no delay explains.
   int64_t proven_us() const { return std::clamp<int64_t>(0, offset_us, offset_us + doubt_us); }

@@ -25,7 +25,7 @@ class PeerClock {
     const int64_t ahead_us = wall_us - now;
     if (restarted_ || wall_us < last_wall_us_ - kStepBack_us) {
       current_us_ = previous_us_ = ahead_us;
-      at_most_us_.reset();
+      Unbound();
       age_ = 0;
     } else if (age_ += std::min(now - last_arrival_, kGapLimit_us); age_ >= kPeriod_us) {
       previous_us_ = *current_us_;
@@ -48,11 +48,24 @@ class PeerClock {
     return std::max(*current_us_, previous_us_);
   }
 
-  // The clock is at most so far ahead of our monotonic one. Nothing: that is no longer checked.
-  void Bound(std::optional<int64_t> ahead_us) { at_most_us_ = ahead_us; }
+  // The clock showed `wall_us` between our monotonic times `asked_at` and `now`.
+  void Bound(int64_t wall_us, Micros asked_at, Micros now) {
+    at_most_us_ = wall_us - asked_at;
+    at_least_us_ = wall_us - now;
+  }
+  void Unbound() {
+    at_most_us_.reset();
+    at_least_us_ = INT64_MIN;
+  }
   // The clock may be so much further on than ahead_us(), which must have a value.
   int64_t doubt_us() const {
     return at_most_us_ ? std::max<int64_t>(*at_most_us_ - *ahead_us(), 0) : 0;
+  }
+
+  // The least age of the newest frame at its arrival, or at `until` if that is later.
+  int64_t age_us(Micros until) const {
+    if (restarted_) return 0;
+    return std::max(*ahead_us(), at_least_us_) + std::max(last_arrival_, until) - last_wall_us_;
   }
 
  private:
@@ -65,6 +78,7 @@ class PeerClock {
   int64_t previous_us_ = 0;            // and of the one before.
   Micros age_ = 0;                     // Of this period.
   std::optional<int64_t> at_most_us_;
+  int64_t at_least_us_ = INT64_MIN;
   int64_t last_wall_us_ = 0;
   Micros last_arrival_ = 0;
   bool restarted_ = true;

@@ -22,7 +22,7 @@ namespace {
 constexpr size_t kSessionLimit = 1024;
 constexpr size_t kUsualCallBytes = 4096;  // Such a call is parsed on the stack.
 constexpr Micros kGreetingTimeout_us = 5'000'000;
-constexpr Micros kSlowFrame_us = 10'000'000;  // A large frame may take so long on a narrow link.
+constexpr Micros kStillArriving_us = 3'000'000;  // After that, a link is broken rather than narrow.
 // Of what a refused caller says about itself, messages repeat only so much.
 constexpr size_t kShownIdBytes = 16;
 constexpr size_t kShownAddressBytes = 260;
@@ -210,14 +210,14 @@ std::optional<HeardClock> Transport::ClockOf(raft::NodeId node) {
   const std::optional<int64_t> offset_us = ClockOffset_us(node);
   if (!offset_us) return std::nullopt;
   const Peer& peer = peers_.at(node);
-  return HeardClock{*offset_us, peer.jump_us, peer.clock.doubt_us(), node};
+  return HeardClock{*offset_us, peer.jump_us, peer.clock.doubt_us()};
 }
 
 void Transport::BoundClock(raft::NodeId node, uint64_t wall_us, Micros asked_at) {
   const auto found = peers_.find(node);
   if (found == peers_.end()) return;
-  if (wall_us == 0 || wall_us > kWallLimit_us) return found->second.clock.Bound(std::nullopt);
-  found->second.clock.Bound(static_cast<int64_t>(wall_us) - asked_at);
+  if (wall_us == 0 || wall_us > kWallLimit_us) return found->second.clock.Unbound();
+  found->second.clock.Bound(static_cast<int64_t>(wall_us), asked_at, clock_->Monotonic());
 }
 
 std::vector<HeardClock> Transport::HeardClocks() {
@@ -230,13 +230,21 @@ std::vector<HeardClock> Transport::HeardClocks() {
   return clocks;
 }
 
-HeardClock Transport::MostDoubtedClock() {
-  HeardClock most;
+Micros Transport::BytesArrivedAt(raft::NodeId node) const {
+  const auto found = peers_.find(node);
+  return found == peers_.end() ? 0 : std::max(found->second.heard_at, found->second.part_at);
+}
+
+Transport::Lateness Transport::WorstLateness() const {
+  Lateness worst;
   for (const auto& [node, peer] : peers_) {
-    if (clock_->Monotonic() - peer.heard_at > kSlowFrame_us) continue;
-    if (const auto clock = ClockOf(node); clock && clock->doubt_us > most.doubt_us) most = *clock;
+    if (clock_->Monotonic() - BytesArrivedAt(node) >= kStillArriving_us) continue;
+    // The first frame after a start may be a large one, and until its end the clock is unknown.
+    const Micros by_us =
+        std::max<Micros>(peer.clock.age_us(peer.part_at), peer.part_at - peer.heard_at);
+    if (by_us > worst.by_us) worst = {node, by_us};
   }
-  return most;
+  return worst;
 }
 
 uint32_t Transport::CommandVersion(raft::NodeId node) const {
@@ -277,7 +285,15 @@ void Transport::Accepted(std::unique_ptr<Connection> connection) {
   sessions_.emplace(id, std::move(session));
   raw->Start(
       {.on_frame = [this, id](std::string_view frame) { SessionFrame(id, frame); },
-       .on_close = [this, id](absl::Status why) { EndSession(id, std::string(why.message())); }});
+       .on_close = [this, id](absl::Status why) { EndSession(id, std::string(why.message())); },
+       .on_part = [this, id] { SessionPart(id); }});
+}
+
+void Transport::SessionPart(uint64_t id) {
+  const auto session = sessions_.find(id);
+  if (session == sessions_.end()) return;
+  const auto sender = peers_.find(session->second->node);
+  if (sender != peers_.end()) sender->second.part_at = clock_->Monotonic();
 }
 
 void Transport::EndSession(uint64_t id, const std::string& why) {

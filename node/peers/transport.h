@@ -138,12 +138,18 @@ class Transport final : public raft::Transport {
   std::vector<HeardClock> HeardClocks();
   // The node's clock showed `wall_us` after our monotonic time `asked_at`. 0 ends that bound.
   void BoundClock(raft::NodeId node, uint64_t wall_us, Micros asked_at);
-  HeardClock MostDoubtedClock();  // Of the nodes that were heard lately.
   ClockJump& own_jump() { return jump_; }
 
   uint64_t boot() const { return watch_.boot; }  // See Watch.
 
-  Micros HeardAt(raft::NodeId node) const;  // Its latest handshake or heartbeat; 0: none.
+  Micros HeardAt(raft::NodeId node) const;         // Its latest handshake or heartbeat; 0: none.
+  Micros BytesArrivedAt(raft::NodeId node) const;  // The same, but a part of a frame counts too.
+
+  struct Lateness {
+    raft::NodeId from = 0;
+    Micros by_us = 0;
+  };
+  Lateness WorstLateness() const;  // Only the nodes whose bytes still arrive count.
 
   // As the node last said; 0: it said none.
   uint32_t CommandVersion(raft::NodeId node) const;
@@ -200,6 +206,7 @@ class Transport final : public raft::Transport {
     int64_t jump_us = 0;
     int64_t own_ahead_us = 0;  // Our wall clock minus our monotonic one, when `clock` restarted.
     Micros heard_at = 0;
+    Micros part_at = 0;  // A part of a frame last arrived then.
     bool lost = false;
     bool disk_full = false;
     bool disk_exhausted = false;
@@ -220,6 +227,7 @@ class Transport final : public raft::Transport {
 
   void Accepted(std::unique_ptr<Connection> connection);
   void SessionFrame(uint64_t id, std::string_view frame);
+  void SessionPart(uint64_t id);
   bool Greet(Session& session, std::string_view body);
   void NoteCaller(const Session& session, const peer::Hello& hello);
   static std::string AddressOf(const Session& session, const peer::Hello& hello);

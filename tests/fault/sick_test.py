@@ -174,8 +174,21 @@ class Sick(unittest.TestCase):
 
         def named():
             self.assertNotIn("clock_off", self.sick.log())
-            return re.search(r"congested link to node \d: messages are \d\d", self.other.run("cluster", "status").stdout)
+            return re.search(r"congested link from node \d: messages are \d\d", self.other.run("cluster", "status").stdout)
         eventually("ten seconds of delay are named", named, timeout_s=180, interval_s=1)
+        self.assertNotIn("congested link", self.other.ask("/status")[1])
+
+    def test_a_node_that_starts_behind_a_narrow_link_names_it_and_the_growing_delay(self):
+        def named():
+            said = self.other.run("cluster", "status").stdout
+            return "does not hear" not in said and re.search(r"node 1 has a narrow .* messages are ([6-9]|\d\d)", said)
+        self.start()
+        self.sick.end()
+        for _ in range(16):
+            eventually("a large item is written", lambda: SickNode.put(self.other, 390_000) == 200)
+        self.sick.proxies["peer"].bytes_per_s = 62_500
+        Node.start(self.sick, wait=False)
+        eventually("the link is named", named, interval_s=1)
 
     @effort.only_long
     def test_starved_processor(self):

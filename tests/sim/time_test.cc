@@ -244,6 +244,18 @@ TEST_F(Time, LateFramesAreNoWrongClock) {
   });
 }
 
+TEST(LateFrames, TheirAgeCountsFromTheClockInAnAnswer) {
+  node::PeerClock clock;  // It is 100 s ahead.
+  EXPECT_EQ(clock.age_us(kSecond), 0);
+  clock.Observe(101 * kSecond, 9 * kSecond);
+  clock.Bound(110 * kSecond, 10 * kSecond, 10 * kSecond);
+  EXPECT_EQ(clock.age_us(0), 8 * kSecond);
+  EXPECT_EQ(clock.age_us(21 * kSecond), 20 * kSecond) << "the next frame is still arriving";
+  clock.Observe(130 * kSecond, 30 * kSecond);
+  clock.Bound(130 * kSecond, 27 * kSecond, 30 * kSecond);
+  EXPECT_EQ(clock.age_us(0), 0) << "only the other direction is narrow";
+}
+
 TEST_F(Time, APeersClockIsJudgedByItsLeastDelayedRecentFrame) {
   node::PeerClock clock;
   EXPECT_FALSE(clock.ahead_us().has_value());
