@@ -12,6 +12,7 @@
 #include "partition/catalog/catalog.h"
 #include "partition/commands/command_version.h"
 #include "partition/commands/log_time.h"
+#include "partition/protocol/broken_links.h"
 
 namespace fastpath::node {
 namespace {
@@ -45,11 +46,15 @@ std::string BehindWarning(const Timekeeper::Distances& distances) {
                       kClockAdvice);
 }
 
-std::string LatenessWarning(const Transport::Lateness& late) {
-  if (late.by_us <= kLateMessages_us) return "";
-  return absl::StrCat("has a narrow or congested link from node ", late.from, ": messages are ",
-                      DistanceInWords(late.by_us),
-                      " late. See 'A slow node' in the runbook (RUNBOOK.md)");
+std::vector<std::string> LatenessWarnings(const Transport& transport) {
+  std::vector<std::string> warnings;
+  for (const auto& [sender, delay_us] : transport.Delays()) {
+    if (delay_us <= kLateMessages_us) continue;
+    warnings.push_back(absl::StrCat(partition::NarrowLinkWords(sender), "messages are ",
+                                    DistanceInWords(delay_us),
+                                    " late. See 'A slow node' in the runbook (RUNBOOK.md)"));
+  }
+  return warnings;
 }
 
 }  // namespace
@@ -81,7 +86,8 @@ void Timekeeper::Tick() {
   SpreadShift();
   const Distances distances = Measure();
   own_.Update(OwnClockWarning(distances), now);
-  late_.Update(LatenessWarning(env_.transport->WorstLateness()), now);
+  const std::vector<std::string> late = LatenessWarnings(*env_.transport);
+  late_.Update(late.empty() ? "" : late.front(), now);
   ahead_.Update(AheadWarning(distances), now);
   behind_.Update(BehindWarning(distances), now);
 }
@@ -139,7 +145,7 @@ Timekeeper::Distances Timekeeper::Measure() const {
 void Timekeeper::Describe(api::StatusResult& status) const {
   const Distances distances = Measure();
   own_.AddTo(status, OwnClockWarning(distances));
-  late_.AddTo(status, LatenessWarning(env_.transport->WorstLateness()));
+  for (const std::string& late : LatenessWarnings(*env_.transport)) late_.AddTo(status, late);
   ahead_.AddTo(status, AheadWarning(distances));
   behind_.AddTo(status, BehindWarning(distances));
 }

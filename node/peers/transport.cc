@@ -235,16 +235,14 @@ Micros Transport::BytesArrivedAt(raft::NodeId node) const {
   return found == peers_.end() ? 0 : std::max(found->second.heard_at, found->second.part_at);
 }
 
-Transport::Lateness Transport::WorstLateness() const {
-  Lateness worst;
+std::map<raft::NodeId, Micros> Transport::Delays() const {
+  std::map<raft::NodeId, Micros> delays;
   for (const auto& [node, peer] : peers_) {
     if (clock_->Monotonic() - BytesArrivedAt(node) >= kStillArriving_us) continue;
     // The first frame after a start may be a large one, and until its end the clock is unknown.
-    const Micros by_us =
-        std::max<Micros>(peer.clock.age_us(peer.part_at), peer.part_at - peer.heard_at);
-    if (by_us > worst.by_us) worst = {node, by_us};
+    delays[node] = std::max<Micros>(peer.clock.age_us(peer.part_at), peer.part_at - peer.heard_at);
   }
-  return worst;
+  return delays;
 }
 
 uint32_t Transport::CommandVersion(raft::NodeId node) const {

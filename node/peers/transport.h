@@ -145,11 +145,8 @@ class Transport final : public raft::Transport {
   Micros HeardAt(raft::NodeId node) const;         // Its latest handshake or heartbeat; 0: none.
   Micros BytesArrivedAt(raft::NodeId node) const;  // The same, but a part of a frame counts too.
 
-  struct Lateness {
-    raft::NodeId from = 0;
-    Micros by_us = 0;
-  };
-  Lateness WorstLateness() const;  // Only the nodes whose bytes still arrive count.
+  // The delay of the frames from each node whose bytes still arrive.
+  std::map<raft::NodeId, Micros> Delays() const;
 
   // As the node last said; 0: it said none.
   uint32_t CommandVersion(raft::NodeId node) const;

@@ -21,6 +21,10 @@ std::string LaggingNodeWords(uint32_t node) {
   return absl::StrCat(" group(s) in which node ", node, " is more than ");
 }
 
+std::string NarrowLinkWords(uint32_t sender) {
+  return absl::StrCat("has a narrow or congested link from node ", sender, ": ");
+}
+
 void KeepLinksBetweenAnsweringNodes(const api::Map& map,
                                     std::map<uint32_t, api::StatusResult>& status_by_node) {
   std::set<std::string> kept;

@@ -14,6 +14,8 @@ namespace fastpath::partition {
 std::string BrokenLinkWarning(uint32_t unheard_node);
 // Likewise a part of a leader's warning about a follower that lags.
 std::string LaggingNodeWords(uint32_t node);
+// Likewise the start of the warning that a node's messages arrive seconds late.
+std::string NarrowLinkWords(uint32_t sender);
 
 // Drops those warnings that name a node without a status. Tools report such a node once, as down.
 void KeepLinksBetweenAnsweringNodes(const api::Map& map,

@@ -189,6 +189,7 @@ class Sick(unittest.TestCase):
         self.sick.proxies["peer"].bytes_per_s = 62_500
         Node.start(self.sick, wait=False)
         eventually("the link is named", named, interval_s=1)
+        eventually("no other node may stop", lambda: self.other.run("--timeout=2", "cluster", "rolling-restart", "--dry-run").returncode)
 
     @effort.only_long
     def test_starved_processor(self):

@@ -51,8 +51,10 @@ bool KeepsUp(const ClusterView& view, uint32_t node, uint32_t group) {
 // of its answers arrives, as while it waits for the name server.
 int MostThatHearEachOther(const ClusterView& view, const std::vector<uint32_t>& nodes) {
   const auto hears = [&view](uint32_t node, uint32_t other) {
-    return !absl::c_linear_search(view.nodes.at(node).warnings(),
-                                  partition::BrokenLinkWarning(other));
+    return absl::c_none_of(view.nodes.at(node).warnings(), [other](const std::string& warning) {
+      return warning == partition::BrokenLinkWarning(other) ||
+             warning.starts_with(partition::NarrowLinkWords(other));
+    });
   };
   int most = 0;
   for (const uint32_t leader : nodes) {
@@ -80,7 +82,7 @@ std::string WhyNeeded(const ClusterView& view, uint32_t node) {
     return absl::StrCat(
         "without node ", node, ", group ", group.group(), " would lose its quorum: ", others,
         " of its ", group.voters_size(), " replicas would be left working",
-        std::ssize(left) > others ? ", because some nodes do not hear each other" : "");
+        std::ssize(left) > others ? ", because some nodes do not hear each other in time" : "");
   }
   return "";
 }
