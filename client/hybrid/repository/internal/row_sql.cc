@@ -118,6 +118,26 @@ Statement RowSql::Delete(uint64_t seen) const {
   return statement;
 }
 
+Statement RowSql::Lock(uint64_t seen) const {
+  Statement statement;
+  statement.sql = absl::StrCat("SELECT ", Columns(), " FROM ", QuotedTable(table_->relation()),
+                               Where(statement, seen), " FOR NO KEY UPDATE");
+  return statement;
+}
+
+// All transactions before a slot's catalog_xmin have ended before its acknowledged position.
+Statement RowSql::Writer(const std::string& slot) const {
+  Statement statement;
+  statement.parameters.emplace_back(slot);
+  statement.sql = absl::StrCat(
+      "SELECT had.xmin, NOT EXISTS (SELECT FROM pg_catalog.pg_get_replication_slots() s "
+      "WHERE s.slot_name = $1 AND s.confirmed_flush_lsn IS NOT NULL AND s.wal_status <> 'lost' "
+      "AND (pg_catalog.age(s.catalog_xmin) < 0 "
+      "OR pg_catalog.age(had.xmin) <= pg_catalog.age(s.catalog_xmin))) FROM ",
+      QuotedTable(table_->relation()), " had", Where(statement, kAnyVersion));
+  return statement;
+}
+
 std::string RowSql::VersionKey(Statement& statement) const {
   statement.parameters = {key_.table, KeyValueText(key_.partition)};
   if (key_.sort) statement.parameters.emplace_back(KeyValueText(*key_.sort));

@@ -34,6 +34,10 @@ class RowSql {
   Statement Insert(const Assignments& values) const;
   Statement Update(const Assignments& values, uint64_t seen) const;
   Statement Delete(uint64_t seen) const;
+  Statement Lock(uint64_t seen) const;
+
+  // Returns the row's xmin, and whether the replication slot can bring no earlier DELETE.
+  Statement Writer(const std::string& slot) const;
 
   // On the version of the row's drafts (write_behind/versions.h): locks and raises it; reads it.
   Statement Claim(uint64_t version) const;

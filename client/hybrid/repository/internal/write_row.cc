@@ -1,6 +1,9 @@
 // Writes to PostgreSQL. Like a consolidation, each locks the version of the drafts before the row.
+#include <algorithm>
+
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/repository/internal/draft.h"
+#include "client/hybrid/repository/internal/passed_row.h"
 #include "client/hybrid/repository/internal/transaction.h"
 #include "client/hybrid/repository/internal/write.h"
 #include "client/hybrid/rows/compare.h"
@@ -11,8 +14,8 @@ namespace {
 // The steps that all writes of a row share: Begin, Change, Commit.
 class RowWrite {
  public:
-  RowWrite(Request& request, const std::string& verb) : request_(request), sql_(request.Sql()) {
-    transaction_.emplace(request.stores, verb + " " + request.type.mapping.name, request.until);
+  RowWrite(Request& request, const std::string& verb)
+      : request_(request), sql_(request.Sql()), trying_(verb + " " + request.type.mapping.name) {
     request.store = Store::kPostgres;
   }
 
@@ -24,6 +27,7 @@ class RowWrite {
   // Reads the draft first, so that no lock is held while Fastpath is asked.
   Done Begin(Drafts drafts) {
     if (!sql_.ok()) return sql_.error();
+    transaction_.emplace(request_.stores, trying_, request_.until);
     if (drafts == Drafts::kIgnore || !request_.type.has_drafts()) return client::Nothing();
     Expected<Draft> read = ReadDraft(request_);
     if (!read.ok()) {
@@ -38,16 +42,39 @@ class RowWrite {
     return client::Nothing();
   }
 
+  // Begins with a claim, and returns the columns that the row's own draft sets.
+  Expected<Assignments> BeginWithDraft(uint64_t seen) {
+    for (PassedRow passed;;) {
+      if (Done begun = Begin(Drafts::kClaim); !begun.ok()) return begun.error();
+      // A newer draft has reached the row since the read, and that one is published.
+      if (claimed_ > draft_.version()) return Assignments();
+      Expected<Assignments> drafts = ColumnsOf(*request_.type.table, draft_);
+      if (!drafts.ok() || drafts->empty() || !request_.type.mapping.EndsDrafts()) return drafts;
+      std::vector<Statement> look{sql_->Lock(seen)};
+      if (!passed.writer.empty())
+        look.push_back(sql_->Writer(request_.stores.config.postgres.slot));
+      const auto rows = Run(std::move(look));
+      if (!rows.ok()) return rows.error();
+      if (rows->front().size() == 0) return Mismatch(seen);
+      Row row = RowOf(rows->front(), 0);
+      const bool same =
+          passed.writer.empty() ? row == passed.columns : rows->back().text(0, 0) == passed.writer;
+      const auto in_row = [&](const auto& each) { return row[each.first] == each.second.datum; };
+      if (same || std::ranges::all_of(*drafts, in_row)) return drafts;
+      transaction_.reset();
+      const Expected<std::string> writer = AwaitPassedRow(request_, *sql_);
+      if (!writer.ok()) return writer.error();
+      passed = {*writer, std::move(row)};
+    }
+  }
+
   // Also refuses a row that no item could hold.
   Done Change(Statement statement, uint64_t seen) {
     const auto rows = Run({std::move(statement)});
     if (!rows.ok()) return rows.error();
     const Expected<std::optional<StoredRow>> row = sql_->Read(rows->front());
     if (!row.ok()) return row.error();
-    if (!*row) {
-      transaction_.reset();  // The read may need its connection.
-      return ExplainMismatch(request_, seen);
-    }
+    if (!*row) return Mismatch(seen);
     version_ = request_.type.VersionIn((*row)->projected.values);
     return client::Nothing();
   }
@@ -79,8 +106,20 @@ class RowWrite {
   uint64_t claimed() const { return claimed_; }  // The version of the drafts in PostgreSQL.
 
  private:
+  // The pair had read this version of the row before the draft was read.
+  struct PassedRow {
+    std::string writer;
+    Row columns;  // They identify the row if its writer is unknown.
+  };
+
+  Error Mismatch(uint64_t seen) {
+    transaction_.reset();  // The read may need its connection.
+    return ExplainMismatch(request_, seen);
+  }
+
   Request& request_;
   const Expected<RowSql> sql_;
+  const std::string trying_;
   std::optional<Transaction> transaction_;
   Draft draft_;
   uint64_t claimed_ = 0;
@@ -131,13 +170,9 @@ Expected<Saved> PublishRow(Request& request, Assignments values, uint64_t seen,
                            const PublishOptions& options) {
   const EntityTable& table = *request.type.table;
   RowWrite write(request, "publish");
-  if (Done begun = write.Begin(RowWrite::Drafts::kClaim); !begun.ok()) return begun.error();
-  // Otherwise a newer draft has reached the row since the read, and that one is published.
-  if (write.claimed() <= write.draft().version()) {
-    Expected<Assignments> drafts = ColumnsOf(table, write.draft());
-    if (!drafts.ok()) return drafts.error();
-    values.merge(*drafts);
-  }
+  Expected<Assignments> drafts = write.BeginWithDraft(seen);
+  if (!drafts.ok()) return drafts.error();
+  values.merge(*drafts);
   for (const auto& [target, source] : options.copy) {
     const size_t from = table.Find(source)->column;
     values[table.Find(target)->column] =

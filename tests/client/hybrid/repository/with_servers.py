@@ -20,10 +20,13 @@ import pair  # noqa: E402
 
 MANUAL = (pair.ROOT / "client/hybrid/REPOSITORY.md").read_text(encoding="utf-8")
 PLAIN = ("notes", "unfollowed", "shaped")
+ENDING = {"reused": "false", "reused_fresh": "true"}
 TABLES = "".join(f"CREATE TABLE {name} (id bigint PRIMARY KEY, title text, version bigint NOT NULL DEFAULT 1);"
                  for name in (*PLAIN, "sketch")) + """
 CREATE TABLE moving (LIKE proposals INCLUDING ALL);
 CREATE TABLE missed (LIKE proposals INCLUDING ALL);
+CREATE TABLE reused (LIKE proposals INCLUDING ALL);
+CREATE TABLE reused_fresh (LIKE proposals INCLUDING ALL);
 CREATE TABLE lines (owner uuid, n int, "odd"".name" jsonb, colour text, PRIMARY KEY (owner, n));
 CREATE TABLE audit (what text UNIQUE DEFERRABLE INITIALLY DEFERRED);
 """
@@ -50,7 +53,18 @@ name = "cards"
 key = { id = "{id}" }
 time_zone = "America/New_York"  # In UTC a card would have no title.
 query = "SELECT n.id, CASE WHEN to_timestamp(n.id * 0)::date = '1969-12-31' THEN upper(n.title) END AS title FROM notes n"
-"""
+""" + "".join(f"""
+[[mapping]]
+name = "{name}"
+from = "public.{name}"
+key = {{ id = "{{id}}" }}
+row_version = "version"
+exists = "has_row"
+write_behind = {{ draft = "draft" }}
+seed_drafts = true
+delete_ends_drafts = true
+fresh = {fresh}
+""" for name, fresh in ENDING.items())
 
 
 def of_manual(language):

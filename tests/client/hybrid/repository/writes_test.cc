@@ -218,6 +218,32 @@ TEST(Writes, ANewRowEndsTheDraftsOfADeleteThatThePairHasNotReached) {
   EXPECT_EQ(app.Sql("SELECT draft FROM proposals WHERE id = 1515"), "");
 }
 
+TEST(Writes, PublishGivesANewRowNoDraftOfADeletedOne) {
+  for (const char* const name : {"reused", "reused_fresh"}) {
+    SCOPED_TRACE(name);
+    const std::string table = name;
+    Process app(table);
+    const Key key = app.Insert(table, 1);
+    const std::string texts = "SELECT concat_ws(' ', body, draft) FROM " + table;
+    {
+      const PausedPair paused;
+      Must(app->Save(key, DraftOf("secret"), 1));
+      app.Sql("DELETE FROM " + table);
+      app.Sql("INSERT INTO " + table + " (id, title, draft) VALUES (1, 'first', 'empty')");
+      const Expected<Saved> early = app->Publish(key, {}, 1, {.deadline = 300ms});
+      ASSERT_TRUE(!early.ok() && early.error().retryable()) << Told(early);
+      // The pair goes on only after the next call has read the old draft.
+      app.After("fastpath get_owed", [] { Ask("resume_pair"); });
+      Must(PublishBody(app, key, 1));
+    }
+    EXPECT_EQ(app.Sql(texts), "empty empty");
+    Must(app->Save(key, DraftOf("own"), 2));
+    EXPECT_TRUE(PublishBody(app, key, 1).is(ErrorClass::kConflict));
+    Must(PublishBody(app, key, 2));
+    EXPECT_EQ(app.Sql(texts), "own own");
+  }
+}
+
 TEST(Writes, ADraftThatWaitsForItsRowIsKept) {
   Process app("proposals");
   const Key key("proposals", 16);
