@@ -300,6 +300,7 @@ absl::Status Mappings::LookLocked() {
   }
   for (Entry& entry : entries_) NoteCleanLook(entry);
   Tell();
+  for (Entry& entry : entries_) SaveTruncation(entry).IgnoreError();  // The next look tries again.
   return status;
 }
 
@@ -461,7 +462,7 @@ void Mappings::Tell() {
     }
     NoteOpenCopy(entry);
     entry.truncated_until =
-        TruncatedUntil(entry.truncated_until, record, entry.skipped, looked_at_);
+        TruncatedUntil(entry.truncated_until, record, generation_, entry.skipped, looked_at_);
     counters_.deletions.SetTruncatedUntil(name,
                                           entry.mapping.EndsDrafts() ? entry.truncated_until : 0);
     const uint64_t copy = entry.open_copy != nullptr ? entry.open_copy->number : 0;

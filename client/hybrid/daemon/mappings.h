@@ -241,6 +241,7 @@ class Mappings {
   std::vector<Job> FindCopy();
   std::vector<Job> FindSweeps();
   Entry* NextForSpare();
+  absl::Status SaveTruncation(Entry& entry);  // Call it after Tell.
   void Tell();  // The waiting programs, the counters and the backfill.
 
   const PairConfig config_;

@@ -234,6 +234,7 @@ absl::Status Mappings::Finish(const Job& job) {
   entry.sweeps_alone = false;
   entry.spare_time = {};
   Tell();
+  SaveTruncation(entry).IgnoreError();  // The next look tries again.
   return absl::OkStatus();
 }
 

@@ -157,6 +157,16 @@ absl::Status Mappings::OnTruncate(const std::string& name, const Position& posit
     entry.open_copy = nullptr;
   }
   Tell();
+  return status.ok() ? SaveTruncation(entry) : status;
+}
+
+absl::Status Mappings::SaveTruncation(Entry& entry) {
+  if (!entry.mapping.EndsDrafts() ||
+      entry.truncated_until == entry.record.TruncatedUntilIn(generation_))
+    return absl::OkStatus();
+  const Position until{generation_, entry.truncated_until};
+  absl::Status status = records_.SaveTruncatedUntil(entry.mapping.name, until);
+  if (status.ok()) entry.record.truncated_until = until;
   return status;
 }
 

@@ -36,7 +36,10 @@ inline MappingRecord WithSweep(MappingRecord record, const Position& position) {
 
 // For OpenDeletions::SetTruncatedUntil. `before` is the last result, kUntilSwept after a TRUNCATE,
 // and 0 in a new stream. A copy may have written the rows up to `log_end` ahead of the stream.
-inline Lsn TruncatedUntil(Lsn before, const MappingRecord& record, bool awaits_copy, Lsn log_end) {
+// The record must get each new result, since no later stream repeats an acknowledged TRUNCATE.
+inline Lsn TruncatedUntil(Lsn before, const MappingRecord& record, uint32_t generation,
+                          bool awaits_copy, Lsn log_end) {
+  if (before == 0) before = record.TruncatedUntilIn(generation);
   const bool live = record.state == MappingRecord::State::kLive;
   // The sweep of a copy has the ordinal 0.
   if (record.sweep && (live || record.sweep->ordinal != 0)) return kUntilSwept;

@@ -88,6 +88,7 @@ MappingRecord MappingOf(const Item& item) {
   if (const auto sweep = Position::Decode(TextAt(item, "sweep")); sweep.ok()) {
     record.sweep = *sweep;
   }
+  record.truncated_until = Position::Decode(TextAt(item, "truncated_until")).value_or(Position());
   return record;
 }
 
@@ -343,6 +344,8 @@ absl::Status Records::Begin(const std::string& name, MappingRecord& record) {
                                 {"secrets", TextList(record.secrets)},
                                 {"whole", record.whole}});
   if (record.sweep) item.Set("sweep", Value::Binary(record.sweep->Encode()));
+  if (record.truncated_until.commit != 0)
+    item.Set("truncated_until", Value::Binary(record.truncated_until.Encode()));
   return Outcome(client_->Put(kPairTable, item).Wait(),
                  absl::StrCat("begin the backfill of mapping ", name));
 }
@@ -440,6 +443,13 @@ absl::Status Records::WantSweep(const std::string& name, const Position& positio
                     .Wait();
   if (result.code() == api::CONDITION_FAILED) result = client_->Update(key, missing).Wait();
   return Outcome(result, absl::StrCat("note that rows of mapping ", name, " are to be removed"));
+}
+
+absl::Status Records::SaveTruncatedUntil(const std::string& name, const Position& position) {
+  const client::Update update =
+      client::Update().Set("truncated_until", client::Binary(position.Encode()));
+  return Outcome(client_->Update(KeyOf(MappingName(name)), update, client::AttrExists(kKey)).Wait(),
+                 absl::StrCat("note that the table of mapping ", name, " was truncated"));
 }
 
 // ------------------------------------------------------------- rows set aside

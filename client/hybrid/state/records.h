@@ -11,7 +11,7 @@
 //                           verified: N, differences: N, drifted: BOOL, facts: L of S,
 //                           tolerated: L of S, cause: S, repair: S, prefixes: L of S,
 //                           retired: L of S, seeded: L of S, doubts_drafts: BOOL, secrets: L of S,
-//                           gap_first: N, gap_end: N, gap_snapshot: S}
+//                           gap_first: N, gap_end: N, gap_snapshot: S, truncated_until: B}
 //   PAIR/aside/NAME/ROW    {mapping: S, row: S, position: B, reason: S, partition: N, sort: N,
 //                           place: B}
 //   PAIR/status            bulletin.h
@@ -130,6 +130,12 @@ struct MappingRecord {
   uint64_t verified_s = 0;
   uint64_t differences = 0;
   bool drifted = false;  // Some of them are of shape: a missing, extra or mistyped attribute.
+  Position truncated_until = {};  // See daemon/truncation.h. It outlasts copies.
+
+  // A position of another generation is from another log.
+  Lsn TruncatedUntilIn(uint32_t stream_generation) const {
+    return truncated_until.generation == stream_generation ? truncated_until.commit : 0;
+  }
 };
 
 // The hashes of a key's values (partition/requests/aside_hashes.h). An absent one stands for all
@@ -209,6 +215,7 @@ class Records {
                             uint64_t differences, bool drifted);
   // Requests the removal of items written before `position`. This covers earlier requests.
   absl::Status WantSweep(const std::string& name, const Position& position);
+  absl::Status SaveTruncatedUntil(const std::string& name, const Position& position);
 
   // Refused with CONDITION_FAILED: a newer change of the row was set aside already.
   client::Operation<client::WriteAnswer> SetAside(const Aside& aside);

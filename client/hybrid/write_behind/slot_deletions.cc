@@ -45,7 +45,10 @@ absl::Status SlotDeletions::Open(Records& records, const PairConfig::Postgres& s
   for (const Mapping& mapping : mappings_) {
     const auto record = records.ReadMapping(mapping.name);
     if (!record.ok()) return record.status();
-    const bool truncated = *record && (*record)->sweep.value_or(Position()).ordinal != 0;
+    if (!*record) continue;
+    const bool truncated =
+        (*record)->sweep.value_or(Position()).ordinal != 0 ||
+        (*record)->TruncatedUntilIn(pair_.generation) > pair_.ServedFor(mapping.name);
     if (truncated) unknown_.push_back(mapping.name);
   }
   changes_sql_ = absl::StrCat(

@@ -94,7 +94,6 @@ struct TruncationModel {
       const TruncateStep step = StepAtTruncate(record, /*fits=*/true, /*query=*/false, ++stream);
       EXPECT_EQ(step == TruncateStep::kNone, stream < record.shape_at);
       if (step == TruncateStep::kSweep) record = WithSweep(record, {1, stream, 2});
-      saved |= step == TruncateStep::kSweep;
       unswept = record.sweep.has_value();
       overtaken_until = record.shape_at;
     } else if (event == 'c') {
@@ -107,12 +106,14 @@ struct TruncationModel {
       record.state = State::kLive;
       record.sweep.reset();
       record.whole = true;
-      unswept = saved = false;
+      unswept = false;
     } else {  // A new stream knows only the record.
-      until = overtaken_until = 0;
-      unswept = saved;
+      until = 0;
     }
-    until = TruncatedUntil(until, record, /*awaits_copy=*/false, std::max(stream, record.shape_at));
+    until = TruncatedUntil(until, record, /*generation=*/1, /*awaits_copy=*/false,
+                           std::max(stream, record.shape_at));
+    record.truncated_until = {1, until};
+    EXPECT_EQ(record.TruncatedUntilIn(2), Lsn{0});
     EXPECT_EQ(until == kUntilSwept, unswept);
     EXPECT_GE(until, overtaken_until);
     return true;
@@ -123,7 +124,6 @@ struct TruncationModel {
   Lsn until = 0;
   Lsn overtaken_until = 0;
   bool unswept = false;
-  bool saved = false;
 };
 
 // t truncates, c begins a copy, f finishes it or the sweep, and n begins a new stream.

@@ -256,6 +256,27 @@ class HeldDrafts(Case):
         self.notes("atomic", "atomic = true\n")
         self.check_every_way()
 
+    def test_a_truncate_during_a_copy_outlasts_a_restart(self):
+        self.notes("restarted")
+        self.save(1, body="private")
+        self.drain()
+        self.daemon.end()
+        self.sql("BEGIN; SELECT pg_current_xact_id(); PREPARE TRANSACTION 'holds copies'")
+        try:
+            self.sql("TRUNCATE @; ALTER TABLE @ ADD a int DEFAULT 1")
+            truncated = self.sql("SELECT pg_current_wal_flush_lsn()")
+            self.daemon.start()
+            self.await_sql(f"SELECT confirmed_flush_lsn >= '{truncated}' FROM pg_replication_slots WHERE slot_name = '@'", "t")
+            self.daemon.end()
+            self.sql(NEW_ROW)
+            self.save(1, title="Holiday")
+            self.assertEqual(self.daemon.run("owed", "--write").returncode, 1)
+        finally:
+            self.sql("ROLLBACK PREPARED 'holds copies'")
+        self.start()
+        self.assert_nothing_leaks()
+        self.assertEqual([each["values"]["body"]["S"] for each in self.held()], ["private"])
+
     def test_a_late_stream_and_an_editor_that_never_pauses(self):
         self.notes("late")
         self.save(1, body="private")
