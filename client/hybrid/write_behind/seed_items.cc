@@ -42,10 +42,10 @@ class Seeding {
 
   absl::StatusOr<std::vector<SeedOutcome>> Run() && {
     for (const auto step :
-         {&Seeding::ReadItems, &Seeding::ReadOwed, &Seeding::KeepSeen, &Seeding::Settle,
-          &Seeding::ConfirmHeld, &Seeding::OverwriteBusy, &Seeding::Lock, &Seeding::ReadRows,
-          &Seeding::SpareWritten, &Seeding::SpareOldRows, &Seeding::KeepDoubted, &Seeding::Write,
-          &Seeding::RemoveUnseeded}) {
+         {&Seeding::ReadItems, &Seeding::HoldLeftParked, &Seeding::ReadOwed, &Seeding::KeepSeen,
+          &Seeding::Settle, &Seeding::ConfirmHeld, &Seeding::OverwriteBusy, &Seeding::Lock,
+          &Seeding::ReadRows, &Seeding::SpareWritten, &Seeding::SpareOldRows, &Seeding::KeepDoubted,
+          &Seeding::Write, &Seeding::RemoveUnseeded}) {
       if (open_.empty()) break;
       if (absl::Status status = (this->*step)(); !status.ok()) return status;
       std::erase_if(open_, [](const Open& item) {
@@ -115,8 +115,13 @@ class Seeding {
       drafts.push_back(client::Path{client::Path::Step(rule.attribute)});
     client::GetOptions options;
     options.Projection(drafts).Deadline(kSeedCallLimit);
+    client::GetOptions with_parked = options;
+    for (const AttributeRule& rule : table_.mapping().write_behind)
+      with_parked.projection.push_back(
+          client::Path{client::Path::Step(ParkedName(rule.attribute))});
     std::vector<Pending<client::GetAnswer>> reads;
-    for (const Open& item : open_) reads.push_back(Launch(client_.Get(item.request->key, options)));
+    for (const Open& item : open_)
+      reads.push_back(Launch(client_.Get(item.request->key, item.tainted ? with_parked : options)));
     for (size_t i = 0; i < open_.size(); ++i) {
       client::Result<client::GetAnswer> got = reads[i].get();
       if (got.code() == api::TABLE_NOT_FOUND) continue;  // Its successor gets a copy.
@@ -127,6 +132,17 @@ class Seeding {
       open_[i].version = got->version;
       ChooseFields(open_[i]);
       if (absent) open_[i].fields.clear();
+    }
+    return absl::OkStatus();
+  }
+
+  // An earlier try may have failed in the middle of OverwriteTainted.
+  absl::Status HoldLeftParked() {
+    for (const Open& item : open_) {
+      if (!item.tainted) continue;
+      const absl::Status status = HoldParked(client_, postgres_, table_.mapping(),
+                                             item.request->key, item.drafts, item.version);
+      if (!status.ok()) return absl::UnavailableError(status.message());
     }
     return absl::OkStatus();
   }

@@ -1,9 +1,10 @@
-// Two steps of the seeder for items that may have the drafts of a deleted row, called *tainted*.
+// Steps of the seeder for items that may have the drafts of a deleted row, called *tainted*.
 //
 // Threads: the connection's; calls block.
 #pragma once
 
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -23,9 +24,17 @@ struct BusyItem {
   client::Item columns;  // The drafts as the new row has them.
 };
 
+// The attribute that keeps a replaced draft until PostgreSQL holds it. Never-change.
+inline std::string ParkedName(const std::string& draft) { return "fastpath_held_" + draft; }
+
+// Holds the parked drafts of `item`, which was read at `version`, and removes them from Fastpath.
+absl::Status HoldParked(client::Client& client, Postgres& postgres, const Mapping& mapping,
+                        const client::Key& key, const client::Item& item, uint64_t version);
+
 // For an item that is saved too often for a seed. Each draft that still has its old value gets that
-// of its column, by an ordinary save. Owed rows that were read earlier become stale. False: an old
-// value is still owed. Requires a connection from ConnectForWriting, outside of a transaction.
+// of its column, by an ordinary save. So does one that may be computed from its old value, and it
+// is held. Owed rows that were read earlier become stale. False: an old value is still owed.
+// Requires a connection from ConnectForWriting, outside of a transaction.
 absl::StatusOr<bool> OverwriteTainted(client::Client& client, Postgres& postgres,
                                       const Mapping& mapping, const BusyItem& item);
 

@@ -296,6 +296,39 @@ class HeldDrafts(Case):
         self.assert_nothing_leaks()
         self.assertEqual(self.held()[0]["values"]["body"], {"S": "private"})
 
+    def test_saves_that_add_to_the_old_values_without_a_pause(self):
+        self.init("added", "id int PRIMARY KEY, author text, hits bigint, words jsonb", """(1, 'ann', 1000000, '["private"]')""",
+                  'write_behind = { hits = "hits", words = "words" }\nwrite_every_ms = 50\n')
+        sdk, numbers, saved = drafts.sdk(self.world), itertools.count(), []
+
+        def add(_):
+            word = f"word {next(numbers)}"
+            sdk.update_item(TableName=self.name, Key={"id": {"N": "1"}},
+                            UpdateExpression="ADD hits :one SET words = list_append(if_not_exists(words, :none), :word)",
+                            ExpressionAttributeValues={":one": {"N": "1"}, ":none": {"L": []}, ":word": {"L": [{"S": word}]}})
+            saved.append(word)
+        with contextlib.ExitStack() as editors:
+            with self.paused_stream():
+                self.sql("DELETE FROM @; INSERT INTO @ VALUES (1, 'bob', 0, '[]')")
+                for _ in range(4):
+                    editors.enter_context(self.repeating(add))
+                pair.eventually("the editors save", lambda: len(saved) > 8)
+            self.wait()
+        self.drain()
+        self.assertEqual(self.sql("SELECT hits < 1000000, words ? 'private' FROM @"), "t|f")
+        held = {word["S"] for each in self.held() for word in each["values"].get("words", {"L": []})["L"]}
+        self.assertEqual(held | set(json.loads(self.sql("SELECT words FROM @"))), {"private", *saved})
+        self.assertEqual(set(self.get(id=1)), {"id", "author", "hits", "words"})
+
+    def test_a_draft_that_a_crash_left_parked_is_held(self):
+        self.notes("parked")
+        with self.daemon_down():
+            self.sql(REUSE)
+            self.save(1, fastpath_held_body="private")
+        self.assert_nothing_leaks()
+        self.assertNotIn("fastpath_held_body", self.get(id=1))
+        self.assertIn({"body": {"S": "private"}}, [each["values"] for each in self.held()])
+
     def test_a_row_that_changes_all_the_time_gets_its_drafts(self):
         self.notes("busy")
         self.sql("CREATE SEQUENCE @_turns")
