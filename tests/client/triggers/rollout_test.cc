@@ -192,6 +192,23 @@ TEST(Rollout, AnEarlyRollbackBecomesFinal) {
   }
 }
 
+// After a rollback to "a", a new pod with "b" may as well be a leftover of the undone rollout.
+TEST(Rollout, RepeatingAnUndoneRolloutIsARollback) {
+  Site site({true, true});
+  site.Kill(1);
+  site.Start(0, "a", true);
+  site.Pass(kPatienceMs);
+  site.Start(1, "b", true);
+  site.Kill(0);
+  EXPECT_EQ(site.current(), "b");
+  Site later = site;
+  site.Start(2, "a", true);
+  EXPECT_EQ(site.standing(2), Standing::kNewer);
+  later.Pass(kPatienceMs);
+  later.Start(2, "a", true);
+  EXPECT_EQ(later.standing(2), Standing::kEarlyRollback);
+}
+
 TEST(Rollout, AnOutageOrAStepOfTheClockIsNoAbsence) {
   History history{.current = {"b", 0}, .past = {.replaced = {"a"}}};
   Contender old("pod", kPatienceS);
