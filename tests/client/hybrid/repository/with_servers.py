@@ -63,6 +63,7 @@ exists = "has_row"
 write_behind = {{ draft = "draft" }}
 seed_drafts = true
 delete_ends_drafts = true
+protect = true
 fresh = {fresh}
 """ for name, fresh in ENDING.items())
 
