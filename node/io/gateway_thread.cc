@@ -19,6 +19,7 @@
 #include "node/gateway/http/own_answers.h"
 #include "node/gateway/http/stream.h"
 #include "node/io/resources.h"
+#include "node/io/turn_executor.h"
 #include "partition/auth/sigv4.h"
 
 namespace fastpath::node {
@@ -32,6 +33,7 @@ using gateway::HttpStream;
 
 constexpr int64_t kShortestSlice_us = 50;
 constexpr int64_t kLongestSlice_us = 500;
+constexpr uint64_t kLoneReadsPerLook = 16;
 constexpr size_t kReceiveBytes = 64u << 10;
 constexpr size_t kWrittenPerTurnBytes = 256u << 10;  // Likewise.
 constexpr size_t kUnsentBytes = 2u << 20;            // A connection with more is served no request.
@@ -103,6 +105,7 @@ struct GatewayThread::Core {
   bool ready = false;  // Serve was called.
   bool draining = false;
   bool flush_posted = false;
+  uint64_t lone_reads = 0;  // So many turns in a row have read only one connection.
   int64_t drain_until = 0;
   bool stopped_service = false;
   std::function<void()> drained;
@@ -111,7 +114,7 @@ struct GatewayThread::Core {
   asio::io_context io;
   asio::executor_work_guard<asio::io_context::executor_type> work = asio::make_work_guard(io);
   asio::steady_timer sweeper;
-  client::internal::AsioExecutor executor;
+  TurnExecutor executor;
   client::internal::TcpDialer dialer;
   gateway::Slicer slicer;
   std::unique_ptr<HttpService> service;
@@ -561,9 +564,13 @@ void GatewayThread::Core::AskProblem(const GatewayServerOptions::AskProblem& ask
   });
 }
 
+// Waiting for other readable connections costs a system call. While requests come one by one, only
+// a few turns look for others.
 void GatewayThread::Core::ReadLater(std::shared_ptr<Connection> connection) {
-  if (readable.empty()) asio::post(io, [this] { Read(); });
   readable.push_back(std::move(connection));
+  if (readable.size() > 1) return;
+  if (lone_reads > kLoneReadsPerLook && lone_reads % kLoneReadsPerLook != 0) return Read();
+  asio::post(io, [this] { Read(); });
 }
 
 // Once per turn of the loop. Each step is done for all connections before the next, because a
@@ -576,13 +583,15 @@ void GatewayThread::Core::Read() {
     for (const auto& connection : readable) connection->ServeReceived();
   }
   for (const auto& connection : readable) connection->WaitReadable();
+  lone_reads = readable.size() == 1 ? lone_reads + 1 : 0;
   readable.clear();
 }
 
 void GatewayThread::Core::FlushLater(std::shared_ptr<Connection> connection) {
   dirty.push_back(std::move(connection));
   if (std::exchange(flush_posted, true)) return;
-  asio::post(io, [this] { Flush(); });
+  if (flushing.empty()) return executor.Post([this] { Flush(); });
+  asio::post(io, [this] { Flush(); });  // Other events pass the rest of a large answer.
 }
 
 // Once per turn of the loop, for all its answers.
@@ -653,7 +662,7 @@ void GatewayThread::Core::Close() {
 void GatewayThread::Core::Run() {
   while (!io.stopped()) {
     if (slicer.empty()) {
-      io.run_one();
+      executor.RunTurn();
       continue;
     }
     const int64_t took_us =
