@@ -61,6 +61,7 @@
 #include "node/io/resumer.h"
 #include "node/io/shared_core_state.h"
 #include "node/io/shared_settings.h"
+#include "node/io/shortcut.h"
 #include "node/io/signals.h"
 #include "node/io/version_hold.h"
 #include "node/node.h"
@@ -126,8 +127,9 @@ absl::Status LockData(const std::string& data) {
 // DynamoDB's API behind the gateway's server.
 class DynamoDb final : public HttpService {
  public:
-  DynamoDb(gateway::GatewayOptions options, client::internal::Ports ports)
-      : gateway_(std::move(options), ports) {}
+  DynamoDb(gateway::GatewayOptions options, client::internal::Ports ports, ShortcutNetwork& own)
+      : dialer_(own.NewDialer(ports, options.endpoints.front())),
+        gateway_(std::move(options), {ports.clock, ports.random, ports.executor, dialer_.get()}) {}
   void Serve(const gateway::HttpRequest& request, Done done) override {
     gateway_.Serve(request, std::move(done));
   }
@@ -139,6 +141,7 @@ class DynamoDb final : public HttpService {
   void Stop() override { gateway_.Stop(); }
 
  private:
+  const std::unique_ptr<client::internal::Dialer> dialer_;
   gateway::Gateway gateway_;
 };
 
@@ -240,7 +243,7 @@ class Process {
     Network* peers = trial_ == nullptr ? static_cast<Network*>(&peers_) : &no_peers_;
     node_ = std::make_unique<Node>(
         config_.node,
-        Ports{&clock_, &random_, &executor_, &clients_, peers, disk_.get(), engine_.get(),
+        Ports{&clock_, &random_, &executor_, &shortcut_, peers, disk_.get(), engine_.get(),
               &secrets_, volume_.get(), &regions_, ThreadProcessorTime},
         NodeCallbacks());
     crashes_.SetIdentity(&node_->identity());
@@ -415,7 +418,7 @@ class Process {
       gateway::GatewayOptions own = options;
       own.backup_workers = backup_threads(ports.executor);
       own.slicer = slicer;
-      return Counted(std::make_unique<DynamoDb>(std::move(own), ports), &operations_);
+      return Counted(std::make_unique<DynamoDb>(std::move(own), ports, shortcut_), &operations_);
     });
   }
 
@@ -565,6 +568,7 @@ class Process {
                        .partial_limit_bytes = config_.node.limits.partial_bytes,
                        .tls = tls_.ForClients(),
                        .advertised = config_.node.client_advertise}};
+  ShortcutNetwork shortcut_{&executor_, &clients_};
   TcpNetwork peers_{&executor_,
                     {.preface = std::string(kPeerPreface),
                      .frame_limit_bytes = kPeerFrameLimitBytes,

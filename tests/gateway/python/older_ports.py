@@ -18,6 +18,7 @@ VARINT, BYTES = 0, 2
 FIXED_BYTES = {1: 8, 5: 4}  # By wire type.
 PREFACE_BYTES = 8
 PEER_CALL = b"\x04"
+OFFER_ID = b"\x08\xff\x01"  # A gateway's offer of a shortcut begins with this field: node/io/shortcut.cc.
 
 
 def take_varint(data: bytes, at: int) -> tuple[int, int]:
@@ -123,6 +124,8 @@ class Port:
                     if len(frame := frames.read(size)) < size:
                         break
                     frame = self.change(frame)
+                    if frame.startswith(OFFER_ID):
+                        frame += OFFER_ID  # The node then knows no such offer, so no request bypasses the proxy.
                     node.sendall(struct.pack("<I", len(frame)) + frame)
             node.shutdown(socket.SHUT_RDWR)
 
