@@ -401,6 +401,7 @@ class Process {
     if (!config_.gateway.insecure_no_auth) options.keys.emplace(config_.gateway.access_keys);
     options.cluster_keys = [this] { return ClusterKeys(); };
     options.boot = node_->transport().boot();
+    options.own_node = node_->identity().node;
     options.runs_repeated_ids = config_.gateway.repeated_ids == "run";
     options.repeated_id = [this](const std::string& key) {
       executor_.Post(

@@ -139,6 +139,8 @@ class Core {
   // A call without a caller may only read the map, whatever rights the connection has. A throttled
   // call ends at once, since SDKs have their own backoff.
   void RunInNode() { in_node_ = true; }
+  // For a gateway: eventual gets and queries prefer this node. 0: none.
+  void SetOwnNode(uint32_t node) { own_node_ = node; }
   // For a gateway, which calls it twice a second. After a pause, no write of an earlier call is
   // sent.
   void WatchPauses() { pauses_.Tick(ports_.clock->Monotonic()); }
@@ -242,6 +244,7 @@ class Core {
   Link* PickLink(Op& op, Micros now);
   Link* PickReplica(const api::GroupDescriptor& group, Op& op, Micros now);
   Link* PickForNewStamp(const api::GroupDescriptor& group, Op& op, Micros now);
+  Link* PickOwnNode(const api::GroupDescriptor& group, Op& op, Micros now);
   Link* PickByZone(const api::GroupDescriptor& group, uint64_t first, Op& op, Micros now);
   Link* PickNode(uint32_t node, Op& op, Micros now);
   Link* PickAny(Op& op, Micros now);
@@ -351,6 +354,7 @@ class Core {
   std::string frame_;  // The last request that was sent. It is kept for its memory.
   PauseWatch pauses_;
   ReadChoice read_choice_;
+  uint32_t own_node_ = 0;
   std::function<void(const std::string&)> repeated_id_;
   bool in_node_ = false;
   bool patient_ = false;

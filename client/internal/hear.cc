@@ -172,6 +172,10 @@ void Core::Learn(const Op& op, bool current, const api::Reply& reply, Micros now
     }
   }
   if (op.eventual() && op.hash) read_choice_.NoteStamp(op.group, routing_.Stamp(op.group), now);
+  if (current && op.eventual() && op.node == own_node_) {
+    const bool refused = ClassOf(reply.code()).again != Again::kNever && !reply.has_throttled();
+    read_choice_.NoteOwnAnswer(refused, op.sent_at, now);
+  }
   for (const api::GroupStamp& wrote : reply.transact_write().stamps()) {
     routing_.SawStamp(wrote.group(), wrote.stamp());
   }

@@ -22,6 +22,8 @@ constexpr int kMapsForAKey = 1;
 constexpr Micros kNotAfterMargin = 30'000'000;
 // After so many retries, zones no longer count: the preferred replicas may be cut off.
 constexpr int kZoneBackoffsLimit = 8;
+// With more operations in flight, a gateway spreads its reads: one node must not bear a flood.
+constexpr size_t kOwnNodeInFlightLimit = 128;
 constexpr size_t kKeptFrameBytes = 64u << 10;
 
 // A key that is found through the table's schema may be missed, because our schema is out of date:
@@ -43,6 +45,11 @@ constexpr Micros kLeaderFirstTry_us = 100'000;  // Then an eventual read also as
 bool KeepsWaiting(const Link& link, Micros now) {
   return link.channel != nullptr && link.silent_since != 0 &&
          now - link.silent_since >= kLeaderFirstTry_us;
+}
+
+bool AnswersPromptly(Links& links, const Link& link, Micros now) {
+  return link.state == Link::State::kOpen && !KeepsWaiting(link, now) &&
+         !links.Avoid(link.address, now);
 }
 
 }  // namespace
@@ -171,6 +178,7 @@ Link* Core::PickReplica(const api::GroupDescriptor& group, Op& op, Micros now) {
   if (op.hash && op.mutates()) read_choice_.NoteWrite(*op.hash);
   if (eventual && op.tries == 0 && op.hash) {
     if (Link* link = PickForNewStamp(group, op, now)) return link;
+    if (Link* link = PickOwnNode(group, op, now)) return link;
   }
   // Maps keep naming the last leader of a group that has stopped.
   const bool doubted = op.stopped_voters != 0 && op.redirects == 0;
@@ -202,9 +210,18 @@ Link* Core::PickForNewStamp(const api::GroupDescriptor& group, Op& op, Micros no
   if (hot || !recent || leader == 0 || group.voters_size() == 1) return nullptr;
   if (!options_.zone.empty() && routing_.ZoneOf(leader) != options_.zone) return nullptr;
   Link* link = PickNode(leader, op, now);
-  op.leader_first = link != nullptr && link->state == Link::State::kOpen &&
-                    !KeepsWaiting(*link, now) && !links_.Avoid(link->address, now);
+  op.leader_first = link != nullptr && AnswersPromptly(links_, *link, now);
   return op.leader_first ? link : nullptr;
+}
+
+// A gateway's own node, if it has a replica and answers well.
+Link* Core::PickOwnNode(const api::GroupDescriptor& group, Op& op, Micros now) {
+  if (own_node_ == 0 || op.request.has_scan() || in_flight_ > kOwnNodeInFlightLimit) return nullptr;
+  const auto own = [this](const api::Member& voter) { return voter.node() == own_node_; };
+  if (std::ranges::none_of(group.voters(), own)) return nullptr;
+  if (!read_choice_.StaysOnOwnNode(op.group, *op.hash, now)) return nullptr;
+  Link* link = PickNode(own_node_, op, now);
+  return link != nullptr && AnswersPromptly(links_, *link, now) ? link : nullptr;
 }
 
 // A first try stays in the client's zone. A retry avoids the zones of silent nodes: if a whole zone

@@ -140,6 +140,7 @@ struct Gateway::Impl {
         verifier(std::move(options.keys)),
         core(CoreOptions(options), ports) {
     core.RunInNode();
+    core.SetOwnNode(options.own_node);
     core.OnRepeatedId(options.repeated_id);
     core.WatchPauses();
     if (shared != nullptr) core.Share(shared.get());

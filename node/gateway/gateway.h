@@ -47,6 +47,7 @@ struct GatewayOptions {
   std::shared_ptr<client::internal::SharedState> shared;
   Slicer* slicer = nullptr;  // The thread's; it outlives the gateway. Null: nothing is sliced.
   uint64_t boot = 0;         // Names the node's process. The gateway has its monotonic clock.
+  uint32_t own_node = 0;     // The id of the node, which eventual reads prefer. 0: none.
   bool runs_repeated_ids = false;  // A first attempt runs, although another had its id and body.
   // These two run on the gateway's thread, and may be null. The first is told the access key of
   // such an attempt. The second is told each second for how long each node's client port has been

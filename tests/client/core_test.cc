@@ -559,6 +559,44 @@ TEST_F(CoreTest, EventualReadsCarryTheGroupsHighestStamp) {
   EXPECT_EQ(world.seen.back().request.get().min_stamp(), 0u) << "another group's stamps";
 }
 
+class OwnNodeTest : public CoreTest {
+ protected:
+  OwnNodeTest() {
+    world.script = [this](uint32_t node, const api::Request&) -> std::optional<api::Reply> {
+      return node == 2 ? own : api::Reply();
+    };
+    core->SetOwnNode(2);
+    OwnPercent();  // It opens the links.
+  }
+  // Makes 1,000 eventual reads, and returns the share that node 2 was asked for.
+  int64_t OwnPercent(int keys = 1000, Micros pause = 1000) {
+    world.seen.clear();
+    for (int i = 0; i < 1000; ++i) {
+      Call(GetOf(std::to_string(i % keys), true));
+      if (pause > 0) world.RunFor(pause);
+    }
+    world.RunFor(2 * kSecond);
+    return std::ranges::count_if(world.seen, [](const auto& seen) { return seen.node == 2; }) / 10;
+  }
+
+  api::Reply own;  // Node 2 gives this answer.
+};
+
+TEST_F(OwnNodeTest, ItGetsEventualReadsButNeitherHotKeysNorFloods) {
+  EXPECT_GT(OwnPercent(), 90);
+  EXPECT_LT(OwnPercent(/*keys=*/1), 55);
+  EXPECT_LT(OwnPercent(/*keys=*/1000, /*pause=*/0), 55);
+}
+
+TEST_F(OwnNodeTest, ItIsNotPreferredWhileItIsBehindOrSlow) {
+  own = ReplyOf(api::NOT_READY);
+  EXPECT_LT(OwnPercent(), 55);
+  own.Clear();
+  EXPECT_GT(OwnPercent(), 90);
+  own.set_avoid(true);
+  EXPECT_LT(OwnPercent(), 2);
+}
+
 TEST_F(CoreTest, LaggingReplicaSendsAnEventualReadToTheLeader) {
   world.script = [&](uint32_t node, const api::Request& request) -> std::optional<api::Reply> {
     if (node == 1) return world.Fine(node, request);

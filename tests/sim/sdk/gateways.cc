@@ -89,6 +89,7 @@ struct SimGateways::OfNode {
         gateway({.endpoints = {node.client_address()},
                  .keys = std::nullopt,
                  .boot = node.transport().boot(),
+                 .own_node = node.identity().node,
                  .runs_repeated_ids = runs_repeated_ids,
                  .repeated_id =
                      [&node, runs_repeated_ids](const std::string& key) {

@@ -76,6 +76,27 @@ class SickNodes : public SdkTest {
   uint64_t Elections() { return cluster().Sum(&node::Metrics::elections_won); }
 };
 
+TEST_F(SickNodes, AGatewayReadsFromItsOwnNodeUntilThatIsCutOff) {
+  Begin(Roomy(1, 1));
+  const size_t leader = LeaderOf(1).value(), own = (leader + 1) % 3;
+  const auto finds = [&] {
+    RunFor(10'000);
+    const auto got = Call(own, {"GetItem", R"({"TableName":"things","Key":{"k":{"S":"new"}}})"});
+    return got.body.find(R"("Item")") != std::string::npos;
+  };
+  for (int i = 0; i < 100; ++i) EXPECT_FALSE(finds());
+  const auto& served = cluster().process(own)->metrics().requests;
+  EXPECT_GT(served[static_cast<size_t>(node::Op::kEventualGet)][api::OK], 70u);
+
+  for (const size_t other : {leader, (leader + 2) % 3}) {
+    Cut(own, other, /*of_peers=*/true);
+    Cut(other, own, /*of_peers=*/true);
+  }
+  ASSERT_EQ(Call(leader, NewIncrement("new")).status, 200);
+  for (int stale = 0; !finds(); ++stale) ASSERT_LT(stale, 100);
+  for (int i = 0; i < 20; ++i) EXPECT_TRUE(finds());
+}
+
 TEST_F(SickNodes, LeadersLeaveASlowDiskAndReturnLaterAfterEachRelapse) {
   Begin(Roomy(1, 6));
   const size_t sick = LeaderOf(kMetaGroup).value();
