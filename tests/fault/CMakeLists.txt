@@ -90,4 +90,9 @@ fastpath_cluster_suite(fault_stretched)
 set_tests_properties(fault_stretched PROPERTIES TIMEOUT 400 LABELS "slow;rocksdb" ENVIRONMENT
   "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>;FASTPATH_CHECK_HISTORY=$<TARGET_FILE:check_history>;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/support")
 
+add_test(NAME fault_gateway_history COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/gateway_history_test.py)
+fastpath_cluster_suite(fault_gateway_history)
+set_tests_properties(fault_gateway_history PROPERTIES TIMEOUT 400 LABELS "slow;rocksdb" ENVIRONMENT
+  "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>;FASTPATH_CHECK_HISTORY=$<TARGET_FILE:check_history>;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/support")
+
 fastpath_needs(fault_disk fault_network fault_full_disk PACKAGES system)
