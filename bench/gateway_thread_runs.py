@@ -1,6 +1,6 @@
 """The runs of bench/gateway-threads, on its cluster.
 
-usage: gateway_thread_runs.py pages|threads DATA BASE_PORT SECONDS ROUNDS
+usage: gateway_thread_runs.py pages|flood|threads DATA BASE_PORT SECONDS ROUNDS
 """
 
 import http.client
@@ -16,6 +16,7 @@ import time
 import gateway_requests as requests
 
 KEYS = 100
+FLOOD_KEYS = 5000  # With so many, none is hot.
 PAGE_ITEMS = 1100  # Each has about 1 KiB, so a page ends at its limit.
 # Only one node reads the pages, so most GetItems meet them only in the gateway.
 QUERY = {"TableName": "pages", "ConsistentRead": True,
@@ -53,13 +54,13 @@ class Runs:
              "-s", pathlib.Path(__file__).with_name("gateway.lua"),
              f"http://127.0.0.1:{self.ports[node]}/", "--", file, "none", "0"], stdout=subprocess.PIPE, text=True)
 
-    def lone_gets_ms(self) -> list[float]:
+    def lone_calls_ms(self, case: str) -> list[float]:
         """Each call follows a random pause, so it meets a page's work at any point."""
         dice, times = random.Random(), []
         with socket.create_connection(("127.0.0.1", self.ports[0])) as connection:
             end = time.monotonic() + self.seconds
             while time.monotonic() < end:
-                request = requests.http_request(self.signers[0], "get", f"key{dice.randrange(KEYS):09}", dice)
+                request = requests.http_request(self.signers[0], case, f"key{dice.randrange(KEYS):09}", dice)
                 time.sleep(dice.uniform(0, 0.004))
                 begun = time.monotonic()
                 connection.sendall(request)
@@ -67,8 +68,9 @@ class Runs:
                 times.append(1000 * (time.monotonic() - begun))
                 answer = http.client.HTTPResponse(connection)
                 answer.begin()
-                if b'"Item"' not in (body := answer.read()):
-                    sys.exit(f"GetItem: {body!r}")
+                body = answer.read()
+                if answer.status != 200 or (case == "get" and b'"Item"' not in body):
+                    sys.exit(f"{case}: {body!r}")
         return times
 
     def beside_pages(self, node: int, coding: str) -> tuple[float, float, float]:
@@ -77,8 +79,19 @@ class Runs:
         request = requests.request_bytes(self.signers[node], "Query", body, {"accept-encoding": coding})
         (self.data / "query").write_bytes(f"{len(request):08}".encode() + request)
         pages = self.load(node, 2, self.data / "query")
-        percentiles = statistics.quantiles(self.lone_gets_ms(), n=100)
+        percentiles = statistics.quantiles(self.lone_calls_ms("get"), n=100)
         return percentiles[49], percentiles[98], answered(pages) / self.seconds
+
+    def beside_flood(self, connections: int) -> tuple[float, float, float]:
+        """Returns the p50 and p99 of PutItem on node 0, and its eventual GetItems a second."""
+        with open(self.data / "flood", "wb") as file:
+            for number in range(FLOOD_KEYS):
+                body = json.dumps({"TableName": requests.TABLE, "Key": {"id": {"S": f"key{number:09}"}}}).encode()
+                request = requests.request_bytes(self.signers[0], "GetItem", body, {})
+                file.write(f"{len(request):08}".encode() + request)
+        flood = self.load(0, connections, self.data / "flood")
+        percentiles = statistics.quantiles(self.lone_calls_ms("put"), n=100)
+        return percentiles[49], percentiles[98], answered(flood) / self.seconds
 
     def threads_us(self, node: int) -> list[float]:
         """The processor time of each serving thread so far."""
@@ -118,6 +131,14 @@ def print_pages(runs: Runs, rounds: int) -> None:
               f"{same[1]:.1f} | {other[1]:.1f} | {same[2]:.0f} | {other[2]:.0f} |")
 
 
+def print_flood(runs: Runs, rounds: int) -> None:
+    print("\n| connections that read | PutItem's p50 ms | p99 ms | GetItems a second |")
+    print("|---|---|---|---|")
+    for connections in (64, 512):
+        p50, p99, rate = medians([runs.beside_flood(connections) for _ in range(rounds)])
+        print(f"| {connections} | {p50:.2f} | {p99:.1f} | {rate:.0f} |")
+
+
 def print_threads(runs: Runs, rounds: int) -> None:
     print("\n| threads | GetItems a second | gateway's µs for each | of one thread's | busiest thread's share |")
     print("|---|---|---|---|---|")
@@ -130,7 +151,8 @@ def print_threads(runs: Runs, rounds: int) -> None:
 
 def main() -> None:
     part, data, base_port, seconds, rounds = sys.argv[1:]
-    {"pages": print_pages, "threads": print_threads}[part](Runs(pathlib.Path(data), int(base_port), int(seconds)), int(rounds))
+    parts = {"pages": print_pages, "flood": print_flood, "threads": print_threads}
+    parts[part](Runs(pathlib.Path(data), int(base_port), int(seconds)), int(rounds))
 
 
 if __name__ == "__main__":
