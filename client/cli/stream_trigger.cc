@@ -35,6 +35,7 @@ namespace {
 
 constexpr size_t kWebhookSecretLeastBytes = 16;
 constexpr size_t kGroupNameLimitBytes = 255;
+constexpr uint32_t kTriggerReadLimit = 1000;  // A page of a stream has no more records.
 constexpr Milliseconds kBacklogPause{5000};
 constexpr Milliseconds kFirstBacklogPause{250};  // It doubles up to the usual one.
 // A healthy group is behind by at most this, a window and an invocation.
@@ -47,6 +48,7 @@ constexpr char kTriggerFooter[] =
 
 Each record arrives at least once, and each item's records in order. Run more workers with the same
 options to share the shards. A failing shard pauses for up to 30 s, while the others go on.
+If a slow handler falls behind, raise --parallelization-factor and --concurrency.
 A TIME is a number of seconds, or has a unit: 0.5, 30s, 5m, 2h, 1d.
 
 A pattern has lists of values, or of the operators prefix, suffix, equals-ignore-case, anything-but,
@@ -65,7 +67,7 @@ struct TriggerArguments {
   std::string table, group, region;
   std::string url, secret_file, on_failure, metrics;
   std::vector<std::string> command, filters;
-  uint32_t concurrency = 4, batch_size = 100;
+  uint32_t concurrency = 4, batch_size = 100, parallelization = 1;
   std::optional<uint32_t> retries;
   double timeout_s = 3, window_s = 0, lease_s = 10, max_age_s = 0;
   bool reports_failures = false, bisect = false, from_newest = false, accept_gaps = false;
@@ -115,6 +117,11 @@ absl::Status CheckTriggerArguments(const TriggerArguments& given, const Context&
   if (given.max_age_s > 0 && given.max_age_s <= given.window_s) {
     return absl::InvalidArgumentError("--max-age must be longer than --window");
   }
+  if (given.parallelization > given.concurrency) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("--parallelization-factor ", given.parallelization,
+                     " needs at least that --concurrency, which is ", given.concurrency));
+  }
   return absl::OkStatus();
 }
 
@@ -160,9 +167,11 @@ absl::StatusOr<triggers::TriggerParts> PartsOf(const TriggerArguments& given,
                                .policy = {given.reports_failures, given.bisect, given.retries},
                                .filter = std::make_unique<triggers::Filter>()};
   if (given.max_age_s > 0) parts.policy.max_age = FromSeconds(given.max_age_s);
+  parts.policy.lanes = given.parallelization;
+  parts.policy.event_records = given.batch_size;
   parts.subscription.Name(WorkerName()).FromNewest(given.from_newest).AcceptGaps(given.accept_gaps);
-  parts.subscription.Limit(given.batch_size).Window(FromSeconds(given.window_s));
-  parts.subscription.Lease(FromSeconds(given.lease_s));
+  parts.subscription.Limit(std::min(given.batch_size * given.parallelization, kTriggerReadLimit));
+  parts.subscription.Window(FromSeconds(given.window_s)).Lease(FromSeconds(given.lease_s));
   for (const std::string& pattern : given.filters) {
     if (const absl::Status added = parts.filter->Add(pattern); !added.ok()) {
       return absl::InvalidArgumentError(absl::StrCat("--filter: ", added.message()));
@@ -346,6 +355,11 @@ void AddBatchingOptions(CLI::App& command, TriggerArguments& given) {
       .add_option("--batch-size", given.batch_size,
                   "The most records of an event, before filters: up to 1000; default 100")
       ->check(CLI::Range(1, 1000))
+      ->option_text("N");
+  command
+      .add_option("--parallelization-factor", given.parallelization,
+                  "Batches of a shard at once, in order for each item; default 1")
+      ->check(CLI::Range(1, 256))
       ->option_text("N");
   AddTimeOption(command, "--window", given.window_s, 0, 300,
                 "Wait this long for a batch to fill; default 0");

@@ -30,7 +30,12 @@ std::chrono::milliseconds PauseAfter(uint32_t failures) {
 }
 
 Delivery::Delivery(const Policy& policy, std::vector<Record> records)
-    : policy_(policy), records_(std::move(records)) {}
+    : policy_(policy), records_(std::move(records)) {
+  // With fixed cuts, a retry never takes in further records, which would get fewer tries.
+  for (size_t full = records_.size() / policy_.event_records; full > 0; --full) {
+    cuts_.push_back(full * policy_.event_records);
+  }
+}
 
 Delivery::Step Delivery::Next(int64_t now_us) const {
   if (done()) return {};

@@ -1,5 +1,5 @@
-// The delivery of one batch, as a pure state machine: no I/O, clock or thread. The owner asks for
-// the next step, performs it, and reports the result.
+// The delivery of one lane (schedule.h), as a pure state machine: no I/O, clock or thread. The
+// owner asks for the next step, performs it, and reports the result.
 //
 // Invariant: the records before some position are settled, which means handled or given up. Every
 // step begins at that position. So no record is skipped, and none overtakes an earlier one.
@@ -23,6 +23,8 @@ struct Policy {
   // Records are given up after this many retries, or at this age. Absent: never.
   std::optional<uint32_t> retries;
   std::optional<std::chrono::milliseconds> max_age;
+  size_t lanes = 1;                 // The most invocations of a shard at once. At least 1.
+  size_t event_records = SIZE_MAX;  // The most records of an invocation. At least 1.
 };
 
 // The pause after so many failures in a row: 0.1 s, doubling up to 30 s.
@@ -63,7 +65,7 @@ class Delivery {
   std::chrono::milliseconds Fail(size_t count);
 
   const Policy policy_;
-  const std::vector<Record> records_;
+  std::vector<Record> records_;
   size_t settled_ = 0;
   std::vector<size_t> cuts_;  // No event crosses these positions. Descending, and above settled_.
   size_t hopeless_ = 0;       // The records before this position have spent their retries.

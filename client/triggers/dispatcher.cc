@@ -11,14 +11,14 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::steady_clock;
 
-// An idle thread looks after its target and the leases of waiting jobs this often.
+// An idle thread looks after its target and the leases of waiting lanes this often.
 constexpr milliseconds kIdleLook{500};
 
 }  // namespace
 
 Dispatcher::Dispatcher(const Policy& policy, Ports ports,
                        std::vector<std::unique_ptr<Target>> targets, Monitor& monitor)
-    : policy_(policy), ports_(std::move(ports)), monitor_(monitor) {
+    : ports_(std::move(ports)), monitor_(monitor), schedule_(policy, ports_.holds) {
   threads_.reserve(targets.size());
   for (size_t number = 0; number < targets.size(); ++number) {
     threads_.emplace_back(
@@ -28,9 +28,9 @@ Dispatcher::Dispatcher(const Policy& policy, Ports ports,
 
 void Dispatcher::Add(StreamBatch batch, std::vector<Record> records) {
   const std::lock_guard lock(mutex_);
-  waiting_.remove_if([&](const Job& job) { return job.batch.shard == batch.shard; });
-  waiting_.push_back({std::move(batch), Delivery(policy_, std::move(records))});
-  Wake();
+  const uint32_t shard = batch.shard;
+  schedule_.Add(std::move(batch), std::move(records));
+  Wake(shard);
 }
 
 void Dispatcher::Stop() {
@@ -42,7 +42,11 @@ void Dispatcher::Stop() {
   threads_.clear();
 }
 
-void Dispatcher::Wake() { unready_ == 0 ? changed_.notify_one() : changed_.notify_all(); }
+void Dispatcher::Wake(uint32_t shard) {
+  for (size_t lanes = schedule_.WaitingLanes(shard); lanes > 0; --lanes) {
+    unready_ == 0 ? changed_.notify_one() : changed_.notify_all();
+  }
+}
 
 // A target that cannot start takes no event, so it spends no retries.
 void Dispatcher::Work(size_t number, Target& target) {
@@ -56,89 +60,71 @@ void Dispatcher::Work(size_t number, Target& target) {
       failures = prepared.ok() ? 0 : failures + 1;
       if (failures > 0) next_try = steady_clock::now() + PauseAfter(failures);
     }
-    Jobs taken = Take(failures == 0);
-    if (taken.empty()) continue;
-    const uint32_t shard = taken.front().batch.shard;
-    if (!Advance(taken.front(), failures == 0 ? &target : nullptr)) taken.clear();
-    Release(shard, std::move(taken));
+    std::optional<Lane> lane = Take(failures == 0);
+    if (!lane) continue;
+    Advance(*lane, failures == 0 ? &target : nullptr);
+    Release(*std::move(lane));
   }
 }
 
-bool Dispatcher::IsDue(const Job& job, bool target_ready, steady_clock::time_point now) const {
-  if (busy_.contains(job.batch.shard)) return false;
-  if (!ports_.holds(job.batch)) return true;
-  if (now < job.due) return false;
-  return target_ready ||
-         job.delivery.Next(ports_.cluster_time_us()).kind != Delivery::Step::kInvoke;
-}
-
-Dispatcher::Jobs Dispatcher::Take(bool target_ready) {
-  Jobs taken;
+std::optional<Schedule::Lane> Dispatcher::Take(bool target_ready) {
+  const auto possible = [&](const Delivery& delivery) {
+    return target_ready || delivery.Next(ports_.cluster_time_us()).kind != Delivery::Step::kInvoke;
+  };
   std::unique_lock lock(mutex_);
   const steady_clock::time_point limit = steady_clock::now() + kIdleLook;
   for (auto now = steady_clock::now(); !stopping_ && now < limit; now = steady_clock::now()) {
-    steady_clock::time_point until = limit;
-    for (auto job = waiting_.begin(); job != waiting_.end(); ++job) {
-      if (IsDue(*job, target_ready, now)) {
-        busy_.insert(job->batch.shard);
-        taken.splice(taken.end(), waiting_, job);
-        return taken;
-      }
-      if (job->due > now) until = std::min(until, job->due);
-    }
+    if (std::optional<Lane> lane = schedule_.Take(now, possible)) return lane;
+    const steady_clock::time_point until = std::min(limit, schedule_.NextDue(now));
     unready_ += target_ready ? 0 : 1;
     changed_.wait_until(lock, until);
     unready_ -= target_ready ? 0 : 1;
   }
   // This thread may have consumed a wake-up, and its target may now need a long time.
-  if (!waiting_.empty()) changed_.notify_one();
-  return taken;
+  if (schedule_.has_waiting()) changed_.notify_one();
+  return std::nullopt;
 }
 
-bool Dispatcher::Advance(Job& job, Target* target) {
-  if (!ports_.holds(job.batch)) {
-    monitor_.Cleared(job.batch.shard);
-    ports_.give_back(job.batch);
-    return false;
-  }
-  const Delivery::Step step = job.delivery.Next(ports_.cluster_time_us());
+void Dispatcher::Advance(Lane& lane, Target* target) {
+  if (lane.lost || !ports_.holds(*lane.batch)) return;
+  const Delivery::Step step = lane.delivery.Next(ports_.cluster_time_us());
   milliseconds pause{0};
-  if (step.kind == Delivery::Step::kSetAside) pause = GiveUp(job, step);
-  if (step.kind == Delivery::Step::kInvoke && target != nullptr) pause = Invoke(job, step, *target);
-  job.due = steady_clock::now() + pause;
-  if (!job.delivery.done()) return true;
-  monitor_.Cleared(job.batch.shard);
-  ports_.done(job.batch);
-  return false;
+  if (step.kind == Delivery::Step::kSetAside) pause = GiveUp(lane, step);
+  if (step.kind == Delivery::Step::kInvoke && target != nullptr)
+    pause = Invoke(lane, step, *target);
+  lane.due = steady_clock::now() + pause;
 }
 
-milliseconds Dispatcher::Invoke(Job& job, const Delivery::Step& step, Target& target) {
+milliseconds Dispatcher::Invoke(Lane& lane, const Delivery::Step& step, Target& target) {
   const steady_clock::time_point begun = steady_clock::now();
   const Answer answer =
-      target.Invoke(EventOf(step.records), [&] { return !ports_.holds(job.batch); });
-  const Delivery::Verdict verdict = job.delivery.Invoked(step, answer);
-  monitor_.Invoked(job.batch.shard, answer.kind, verdict, steady_clock::now() - begun);
+      target.Invoke(EventOf(step.records), [&] { return !ports_.holds(*lane.batch); });
+  const Delivery::Verdict verdict = lane.delivery.Invoked(step, answer);
+  monitor_.Invoked({lane.batch->shard, lane.number}, answer.kind, verdict,
+                   steady_clock::now() - begun);
   return verdict.pause;
 }
 
-milliseconds Dispatcher::GiveUp(Job& job, const Delivery::Step& step) {
+milliseconds Dispatcher::GiveUp(Lane& lane, const Delivery::Step& step) {
   const absl::StatusOr<std::string> file = ports_.give_up(step.records);
   if (!file.ok()) {
-    monitor_.ShardFailed(job.batch.shard, absl::StrCat("--on-failure: ", file.status().message()));
-    return job.delivery.CouldNotGiveUp();
+    monitor_.ShardFailed({lane.batch->shard, lane.number},
+                         absl::StrCat("--on-failure: ", file.status().message()));
+    return lane.delivery.CouldNotGiveUp();
   }
-  job.delivery.GaveUp(step);
-  monitor_.GaveUp(job.batch.shard, step, *file);
+  lane.delivery.GaveUp(step);
+  monitor_.GaveUp({lane.batch->shard, lane.number}, step, *file);
   return {};
 }
 
-void Dispatcher::Release(uint32_t shard, Jobs rest) {
-  const std::lock_guard lock(mutex_);
-  busy_.erase(shard);
-  const bool replaced = std::any_of(waiting_.begin(), waiting_.end(),
-                                    [&](const Job& job) { return job.batch.shard == shard; });
-  if (replaced || !rest.empty()) Wake();
-  if (!replaced) waiting_.splice(waiting_.end(), rest);
+void Dispatcher::Release(Lane lane) {
+  const std::shared_ptr<const StreamBatch> batch = lane.batch;
+  std::unique_lock lock(mutex_);
+  const Schedule::Fate fate = schedule_.Release(std::move(lane));
+  if (fate == Schedule::Fate::kOpen) return Wake(batch->shard);
+  monitor_.Cleared(batch->shard);
+  lock.unlock();
+  fate == Schedule::Fate::kDone ? ports_.done(*batch) : ports_.give_back(*batch);
 }
 
 }  // namespace fastpath::client::triggers

@@ -1,10 +1,10 @@
 // Delivers the batches of many shards to a few targets. Each target has a thread, which performs
-// one step of a batch at a time. A batch that must pause waits in line and holds no thread, so a
+// one step of a lane at a time. A lane that must pause waits in line and holds no thread, so a
 // failing shard does not stop the others.
 //
 // Invariants:
 // - A batch is done only when all its records are handled, or stored as failures.
-// - A shard has at most one step under way.
+// - An item has at most one step under way (schedule.h).
 // - A step begins only while the worker holds the shard. An invocation is abandoned when that ends.
 //
 // Threads: any. The ports are called on the dispatcher's threads.
@@ -15,10 +15,9 @@
 #include <condition_variable>
 #include <cstdint>
 #include <functional>
-#include <list>
 #include <memory>
 #include <mutex>
-#include <set>
+#include <optional>
 #include <string>
 #include <thread>
 #include <vector>
@@ -27,6 +26,7 @@
 #include "client/streams/stream_batch.h"
 #include "client/triggers/delivery.h"
 #include "client/triggers/monitor.h"
+#include "client/triggers/schedule.h"
 #include "client/triggers/target.h"
 
 namespace fastpath::client::triggers {
@@ -54,34 +54,26 @@ class Dispatcher {
   void Stop();
 
  private:
-  struct Job {
-    StreamBatch batch;
-    Delivery delivery;
-    std::chrono::steady_clock::time_point due = {};
-  };
-  using Jobs = std::list<Job>;
+  using Lane = Schedule::Lane;
 
   void Work(size_t number, Target& target);
-  // Returns one job, or none after a short time.
-  Jobs Take(bool target_ready);
-  bool IsDue(const Job& job, bool target_ready, std::chrono::steady_clock::time_point now) const;
-  // The target is null if it is not ready. Returns whether the job has further steps.
-  bool Advance(Job& job, Target* target);
-  std::chrono::milliseconds Invoke(Job& job, const Delivery::Step& step, Target& target);
-  std::chrono::milliseconds GiveUp(Job& job, const Delivery::Step& step);
-  // `rest` is empty if the shard's job has ended.
-  void Release(uint32_t shard, Jobs rest);
-  void Wake();
+  // Returns one lane, or none after a short time.
+  std::optional<Lane> Take(bool target_ready);
+  // The target is null if it is not ready.
+  void Advance(Lane& lane, Target* target);
+  std::chrono::milliseconds Invoke(Lane& lane, const Delivery::Step& step, Target& target);
+  std::chrono::milliseconds GiveUp(Lane& lane, const Delivery::Step& step);
+  void Release(Lane lane);
+  // Wakes a thread for each waiting lane of the shard. REQUIRES: `mutex_` is held.
+  void Wake(uint32_t shard);
 
-  const Policy policy_;
   const Ports ports_;
   Monitor& monitor_;
 
   std::mutex mutex_;
   std::condition_variable changed_;
-  Jobs waiting_;             // At most one for each shard. The longest wait comes first.
-  std::set<uint32_t> busy_;  // These shards have a step under way.
-  size_t unready_ = 0;       // Threads that wait in Take with a target that is not ready.
+  Schedule schedule_;
+  size_t unready_ = 0;  // Threads that wait in Take with a target that is not ready.
   std::atomic<bool> stopping_ = false;
   std::vector<std::jthread> threads_;
 };

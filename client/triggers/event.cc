@@ -34,9 +34,11 @@ std::vector<Record> RecordsOf(const StreamBatch& batch, const api::Table& table,
   records.reserve(batch.records.size());
   for (const StreamRecord& record : batch.records) {
     model::JsonWriter json;
-    formats::WriteRecord(json, Encoded(record), table, batch.shard, region, source);
+    const api::StreamRecord encoded = Encoded(record);
+    formats::WriteRecord(json, encoded, table, batch.shard, region, source);
     records.push_back({formats::SequenceNumber(table.stream(), batch.shard, record.sequence),
-                       static_cast<int64_t>(record.time()), json.Take()});
+                       static_cast<int64_t>(record.time()), json.Take(),
+                       encoded.key().partition() + encoded.key().sort()});
   }
   return records;
 }

@@ -22,6 +22,7 @@ struct Record {
   std::string number;   // Its SequenceNumber.
   int64_t time_us = 0;  // The cluster's time of the change, since the Unix epoch.
   std::string json;
+  std::string item;  // The encoded key, which is equal in all records of an item.
 };
 using Records = std::span<const Record>;
 

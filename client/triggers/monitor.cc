@@ -77,21 +77,22 @@ void Monitor::Filtered(size_t records) {
   state_.filtered += records;
 }
 
-void Monitor::Invoked(uint32_t shard, Answer::Kind kind, const Delivery::Verdict& verdict,
+void Monitor::Invoked(LaneId lane, Answer::Kind kind, const Delivery::Verdict& verdict,
                       std::chrono::duration<double> took) {
   const bool succeeded = verdict.problem.empty();
-  succeeded ? Cleared(shard) : ShardFailed(shard, verdict.problem);
+  if (!succeeded) ShardFailed(lane, verdict.problem);
   const std::lock_guard lock(mutex_);
+  if (succeeded) ClearLane(lane);
   uint64_t& failures = kind == Answer::kUnavailable ? state_.unavailable : state_.failed;
   ++(succeeded ? state_.succeeded : failures);
   state_.handled += verdict.handled;
   state_.invocation_seconds += took.count();
 }
 
-void Monitor::ShardFailed(uint32_t shard, const std::string& why) {
-  LogSometimes(kShard, absl::StrCat("shard ", shard, ": ", why));
+void Monitor::ShardFailed(LaneId lane, const std::string& why) {
+  LogSometimes(kShard, absl::StrCat("shard ", lane.shard, ": ", why));
   const std::lock_guard lock(mutex_);
-  state_.failing_shards.insert(shard);
+  state_.failing_shards[lane.shard].insert(lane.number);
 }
 
 void Monitor::Cleared(uint32_t shard) {
@@ -99,14 +100,21 @@ void Monitor::Cleared(uint32_t shard) {
   state_.failing_shards.erase(shard);
 }
 
-void Monitor::GaveUp(uint32_t shard, const Delivery::Step& step, const std::string& file) {
-  Log(absl::StrCat("shard ", shard, ": gave up the records ", step.records.front().number, " to ",
-                   step.records.back().number, ", as ", step.reason, ". They are ",
+void Monitor::ClearLane(LaneId lane) {
+  const auto failing = state_.failing_shards.find(lane.shard);
+  if (failing == state_.failing_shards.end()) return;
+  failing->second.erase(lane.number);
+  if (failing->second.empty()) state_.failing_shards.erase(failing);
+}
+
+void Monitor::GaveUp(LaneId lane, const Delivery::Step& step, const std::string& file) {
+  Log(absl::StrCat("shard ", lane.shard, ": gave up the records ", step.records.front().number,
+                   " to ", step.records.back().number, ", as ", step.reason, ". They are ",
                    file.empty() ? "discarded" : "in " + file));
   const std::lock_guard lock(mutex_);
   (file.empty() ? state_.discarded : state_.stored) += step.records.size();
   state_.skipped_until = options_.now() + kSkipLasts;
-  state_.failing_shards.erase(shard);
+  ClearLane(lane);
 }
 
 void Monitor::AcceptedGap(uint32_t shard) {
@@ -154,7 +162,7 @@ std::string Monitor::TroubleOf(const State& state) const {
   if (!waits && state.ready_targets.size() < options_.targets)
     return TroubleOfTargets(state.ready_targets.size());
   if (!state.failing_shards.empty()) {
-    return absl::StrCat("the delivery of shard ", *state.failing_shards.begin(), " fails");
+    return absl::StrCat("the delivery of shard ", state.failing_shards.begin()->first, " fails");
   }
   if (!state.backlog.ok()) {
     return absl::StrCat("the backlog is unknown: ", state.backlog.status().message());

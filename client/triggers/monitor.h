@@ -12,6 +12,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <mutex>
 #include <set>
 #include <string>
@@ -46,6 +47,11 @@ class Monitor {
     std::function<Time()> now = std::chrono::steady_clock::now;
     bool webhook = false;  // The targets are no processes.
   };
+  struct LaneId {
+    uint32_t shard = 0;
+    size_t number = 0;
+  };
+
   explicit Monitor(Options options);
 
   void Log(const std::string& line) const { options_.log(line); }
@@ -56,13 +62,14 @@ class Monitor {
   void Measured(absl::StatusOr<Backlog> backlog);
   void Prepared(size_t target, const absl::Status& status);
   void Filtered(size_t records);
-  void Invoked(uint32_t shard, Answer::Kind kind, const Delivery::Verdict& verdict,
+  void Invoked(LaneId lane, Answer::Kind kind, const Delivery::Verdict& verdict,
                std::chrono::duration<double> took);
-  // The shard counts as failing until `Cleared`, or until an invocation succeeds.
-  void ShardFailed(uint32_t shard, const std::string& why);
+  // The shard counts as failing until `Cleared`, or until each lane that failed has succeeded or
+  // given up.
+  void ShardFailed(LaneId lane, const std::string& why);
   void Cleared(uint32_t shard);
   // `file` is empty if the records were discarded.
-  void GaveUp(uint32_t shard, const Delivery::Step& step, const std::string& file);
+  void GaveUp(LaneId lane, const Delivery::Step& step, const std::string& file);
   void AcceptedGap(uint32_t shard);
 
   std::string Trouble() const;  // Empty: healthy. It contains no data of items.
@@ -76,7 +83,7 @@ class Monitor {
     rollout::Standing standing = rollout::Standing::kCurrent;
     bool successor_lives = false;
     std::set<size_t> ready_targets;
-    std::set<uint32_t> failing_shards;
+    std::map<uint32_t, std::set<size_t>> failing_shards;  // Each has some failing lanes.
     std::string cluster_failure;
     absl::StatusOr<Backlog> backlog = absl::UnknownError("it has not been measured yet");
     Time cluster_fails_until, backlog_until, skipped_until;
@@ -85,6 +92,7 @@ class Monitor {
     double invocation_seconds = 0;
   };
 
+  void ClearLane(LaneId lane);  // REQUIRES: `mutex_` is held.
   State Snapshot() const;
   std::string TroubleOf(const State& state) const;
   std::string TroubleOfTargets(size_t ready) const;

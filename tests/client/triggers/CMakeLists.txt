@@ -1,6 +1,6 @@
 fastpath_test_program(trigger_tests 0 fastpath_triggers)
 fastpath_test(triggers_filter filter_test.cc)
-fastpath_test(triggers_delivery delivery_test.cc)
+fastpath_test(triggers_delivery delivery_test.cc schedule_test.cc)
 fastpath_test(triggers_dispatcher dispatcher_test.cc monitor_test.cc)
 fastpath_test(client_rollout rollout_test.cc TIMEOUT 600)
 

@@ -147,6 +147,21 @@ TEST_F(TriggerDispatcher, AShardsNewBatchWaitsForTheAbandonedInvocation) {
   EXPECT_THAT(Notes(), ElementsAre("invoke 1", "done 2", "ended", "invoke 1,2", "done 1"));
 }
 
+TEST_F(TriggerDispatcher, ALostLeaseEndsAllLanesBeforeTheBatchIsGivenBack) {
+  handler = [this](const std::string&, const Abandoned& abandoned) {
+    EXPECT_TRUE(Soon(abandoned));
+    Note("ended");
+    return Answer{Answer::kUnavailable, "abandoned"};
+  };
+  Start({.lanes = 2}, 3);
+  dispatcher->Add({.shard = 1}, OfItems("aba"));
+  ASSERT_TRUE(Sees("invoke 0,2") && Sees("invoke 1"));
+  least_fence = 1;
+  ASSERT_TRUE(Sees("back"));
+  dispatcher->Stop();
+  EXPECT_THAT(Notes(), ElementsAre(::testing::_, ::testing::_, "ended", "ended", "back"));
+}
+
 TEST_F(TriggerDispatcher, ManyShardsShareManyTargets) {
   Start({}, 4);
   for (int round = 1; round <= 20; ++round) {

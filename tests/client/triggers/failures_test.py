@@ -192,6 +192,53 @@ class Handlers(OneNode):
         self.assertIn("--earlier 1", self.node.run("stream", "tail", self.table, "--no-follow").stderr)
 
 
+class Lanes(OneNode):
+    def start_lanes(self, *options: Any) -> Worker:
+        worker = self.launch("--concurrency=3", "--parallelization-factor=3", "--lease=3", "--timeout=5m", *options, *runtime(self.here))
+        worker.says("delivering")
+        return worker
+
+    def test_batches_of_one_shard_run_at_once_and_sigterm_lets_all_end(self) -> None:
+        self.put(*"abcabc", do="wait")
+        worker = self.start_lanes("--batch-size=2")
+        expected = {("a", "a"), ("b", "b"), ("c", "c")}
+        eventually("three handlers have an event", lambda: set(map(tuple, self.events("seen"))) == expected)
+        worker.process.terminate()
+        worker.shows("stopping")
+        self.mend()
+        self.assertEqual(worker.process.wait(60), 0)
+        self.assertEqual((set(map(tuple, self.events())), self.behind()), (expected, 0))
+
+    def test_a_failing_lane_keeps_the_position_and_its_items_later_records(self) -> None:
+        self.put("bad", do="throw")
+        self.put("bad", "a")
+        for how in (signal.SIGTERM, signal.SIGKILL):
+            worker = self.start_lanes("--batch-size=1")
+            self.handles("a")
+            worker.shows("503 the delivery of shard")
+            worker.end(how)
+            self.assertEqual((set(sum(self.events(), [])), self.behind()), ({"a"}, 3))
+            (self.here / "handled").unlink()
+        self.mend()
+        self.start_lanes("--batch-size=1")
+        eventually("the position has moved", lambda: self.behind() == 0)
+        self.handles("a", "bad")
+
+    def test_filters_and_bisecting_leave_out_only_their_records(self) -> None:
+        self.put("bad", do="throw")
+        self.put("skip", *"abcdefgh")
+        self.start_lanes("--bisect", "--retries=1", "--on-failure", self.here / "failures",
+                         "--filter", '{"dynamodb":{"Keys":{"id":{"S":[{"anything-but":["skip"]}]}}}}')
+        eventually("the position has moved", lambda: self.behind() == 0)
+        self.handles(*"abcdefgh")
+        self.assertEqual(set(sum(stored_in(self.here / "failures"), [])), {"bad"})
+
+    def test_a_factor_above_the_concurrency_is_refused(self) -> None:
+        worker = self.launch("--parallelization-factor=5", *runtime(self.here))
+        self.assertEqual(worker.process.wait(60), 2)
+        self.assertIn("needs at least that --concurrency, which is 4", worker.log())
+
+
 class Shards(OneNode):
     groups = 2
 

@@ -32,6 +32,7 @@ class Faults(unittest.TestCase):
         self.cluster.start()
         self.cluster.fastpath("table", "create", "counts", "--partition-key", "id:S", "--stream", "new")
         self.acknowledged: list[tuple[str, int]] = []
+        self.factors = itertools.cycle("221")  # Shards move between workers with and without parallel batches.
         self.ended = threading.Event()
         self.addCleanup(self.ended.set)
 
@@ -39,7 +40,7 @@ class Faults(unittest.TestCase):
         endpoints = ",".join(f"127.0.0.1:{self.cluster.port + 10 * node}" for node in range(NODES))
         worker = Worker(self.here, [BIN / "fastpath", "--endpoints", endpoints, "--timeout", "60", "stream", "trigger", "counts",
                                     "--group", "mail", "--lease", "2", "--concurrency", "2", "--batch-size", "5", "--timeout", "60",
-                                    *runtime(self.here)], FAILING_SHARE="0.05")
+                                    "--parallelization-factor", next(self.factors), *runtime(self.here)], FAILING_SHARE="0.05")
         self.addCleanup(worker.end, signal.SIGKILL)
         worker.says("delivering")
         return worker

@@ -55,12 +55,22 @@ TEST_F(TriggerHealth, NeedsARecentLookAtTheGroup) {
   EXPECT_THAT(monitor.Metrics(), ::testing::Not(::testing::HasSubstr("backlog_records{")));
 }
 
+TEST_F(TriggerHealth, AShardFailsWhileAnyOfItsLanesDoes) {
+  for (size_t lane = 0; lane < 3; ++lane) monitor.ShardFailed({1, lane}, "error");
+  const std::vector<Record> records = Numbered(1, 1);
+  monitor.Invoked({1, 0}, Answer::kAnswered, {1}, {});
+  monitor.GaveUp({1, 1}, {Delivery::Step::kSetAside, records}, "");
+  EXPECT_EQ(monitor.Trouble(), "the delivery of shard 1 fails");
+  monitor.Invoked({1, 2}, Answer::kAnswered, {1}, {});
+  EXPECT_EQ(monitor.Trouble(), "records were given up or missed just now");
+}
+
 TEST_F(TriggerHealth, OneShardsSuccessHidesNoOthersFailure) {
-  for (int i = 0; i < 100; ++i) monitor.Invoked(1, Answer::kFailed, {0, "an item's data"}, {});
-  monitor.Invoked(2, Answer::kAnswered, {1}, {});
+  for (int i = 0; i < 100; ++i) monitor.Invoked({1}, Answer::kFailed, {0, "an item's data"}, {});
+  monitor.Invoked({2}, Answer::kAnswered, {1}, {});
   EXPECT_EQ(monitor.Trouble(), "the delivery of shard 1 fails");
   EXPECT_THAT(log, ::testing::ElementsAre("shard 1: an item's data"));
-  monitor.Invoked(1, Answer::kAnswered, {1}, {});
+  monitor.Invoked({1}, Answer::kAnswered, {1}, {});
   ExpectHealthAfter(std::chrono::seconds(0));
 }
 
@@ -74,7 +84,7 @@ TEST_F(TriggerHealth, SaysWhenDeliveriesPauseAndResume) {
 }
 
 TEST_F(TriggerHealth, AWorkerThatJoinsAgainStartsAfresh) {
-  monitor.ShardFailed(1, "before");
+  monitor.ShardFailed({1}, "before");
   monitor.SetRunning(false);
   monitor.TargetsEnded();
   monitor.SetRunning(true);
@@ -89,7 +99,7 @@ TEST_F(TriggerHealth, RemembersFailuresThatHaveNoEnd) {
   ExpectTrouble("no leader");
   ExpectHealthAfter(std::chrono::seconds(10));
   const std::vector<Record> records = Numbered(1, 2);
-  monitor.GaveUp(1, {Delivery::Step::kSetAside, records}, "");
+  monitor.GaveUp({1}, {Delivery::Step::kSetAside, records}, "");
   ExpectTrouble("given up");
   ExpectHealthAfter(Monitor::kSkipLasts);
   monitor.AcceptedGap(1);

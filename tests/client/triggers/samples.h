@@ -18,6 +18,13 @@ inline std::vector<Record> Numbered(int first, int count) {
   return records;
 }
 
+// Records from number 0 on. Each letter names the item of one.
+inline std::vector<Record> OfItems(const std::string& items) {
+  std::vector<Record> records = Numbered(0, static_cast<int>(items.size()));
+  for (size_t n = 0; n < items.size(); ++n) records[n].item = items.substr(n, 1);
+  return records;
+}
+
 inline std::string FailureAt(const std::string& number) {
   return R"({"batchItemFailures":[{"itemIdentifier":")" + number + R"("}]})";
 }
