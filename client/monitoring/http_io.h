@@ -1,5 +1,5 @@
-// The uses of asio and Beast that the HTTP server and the pair's client share. The libraries'
-// headers are large, so only those two sources include this one.
+// Helpers on asio and Beast for the HTTP server and the pair's client. The libraries' headers are
+// large, so only those two sources include this one.
 //
 // Threads: any; ResolveHostPort blocks.
 #pragma once

@@ -4,11 +4,9 @@
 #include <asio/ip/tcp.hpp>
 #include <asio/post.hpp>
 #include <asio/read_until.hpp>
-#include <asio/steady_timer.hpp>
 #include <asio/write.hpp>
 #include <boost/beast/http/empty_body.hpp>
 #include <boost/beast/http/parser.hpp>
-#include <boost/beast/http/string_body.hpp>
 #include <stop_token>
 #include <system_error>
 #include <utility>
@@ -17,6 +15,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_split.h"
 #include "client/monitoring/http_io.h"
+#include "client/monitoring/http_port.h"
 #include "partition/auth/host_check.h"
 
 namespace fastpath::monitoring {
@@ -29,13 +28,7 @@ constexpr int kHttpBacklog = 512;  // Many programs may begin to wait at once.
 constexpr std::chrono::milliseconds kPauseAfterFailedAccept{100};
 
 std::string SerializeHttpAnswer(const HttpAnswer& answer) {
-  http::response<http::string_body> response;
-  response.result(static_cast<unsigned>(answer.status));
-  response.set(http::field::content_type, answer.content_type);
-  response.keep_alive(false);
-  response.body() = answer.body;
-  response.prepare_payload();
-  return SerializeHttp(response);
+  return RenderHttpHead(answer.status, answer.content_type, answer.body.size()) + answer.body;
 }
 
 // `whole` says that the bytes reach to the end of the head. The method and the target are the first
@@ -96,7 +89,7 @@ bool HasOwnHost(const HttpRequest& request, std::string_view path, const std::st
   return auth::PassesHostCheck({path, host, ""}, {address});
 }
 
-// Accepts connections, and keeps their number within the limit.
+// The port with its own event loop.
 class HttpServer::Listener {
  public:
   // Throws std::system_error if it cannot listen.
@@ -104,63 +97,54 @@ class HttpServer::Listener {
 
   // Returns after a stop, when all connections but the deferred ones are closed.
   void Run(const std::stop_token& stop);
-  uint16_t port() const { return endpoint_.port(); }
+  uint16_t port() const { return port_->endpoint().port(); }
 
  private:
   friend class Session;
 
-  void Accept();
-  void Close();
-
   const std::shared_ptr<asio::io_context> context_ = std::make_shared<asio::io_context>();
   const Handler handler_;
-  tcp::acceptor acceptor_{*context_};
-  asio::steady_timer pause_{*context_};
-  tcp::endpoint endpoint_;
-  std::vector<Session*> sessions_;  // These are open. The oldest comes first.
+  const std::shared_ptr<HttpPort> port_ = std::make_shared<HttpPort>(
+      *context_, HttpPort::Options{kHttpBacklog, kConnectionLimit, kPauseAfterFailedAccept});
 };
 
-// One connection. Its pending operations own it.
-class HttpServer::Session : public std::enable_shared_from_this<Session> {
+class HttpServer::Session : public HttpPort::Connection {
  public:
   Session(Listener& listener, tcp::socket socket)
-      : listener_(listener), socket_(std::move(socket)), timeout_(*listener.context_, kTimeout) {}
+      : HttpPort::Connection(listener.port_), listener_(listener), socket_(std::move(socket)) {}
 
   void Start() {
-    listener_.sessions_.push_back(this);
-    timeout_.async_wait([self = shared_from_this()](const asio::error_code&) { self->Close(); });
+    CloseAfter(kTimeout);
     asio::async_read_until(
         socket_, asio::dynamic_buffer(bytes_, kHeadLimitBytes), "\r\n\r\n",
-        [self = shared_from_this()](const asio::error_code& error, size_t) { self->Serve(error); });
+        [self = Self()](const asio::error_code& error, size_t) { self->Serve(error); });
   }
 
-  void Close() {
-    std::erase(listener_.sessions_, this);
-    timeout_.cancel();
+ private:
+  std::shared_ptr<Session> Self() { return std::static_pointer_cast<Session>(shared_from_this()); }
+
+  void CloseSocket() override {
     asio::error_code ignored;
     socket_.close(ignored);
   }
 
- private:
   void Serve(const asio::error_code& error) {
     const bool too_long = error == asio::error::not_found;
     if (!socket_.is_open() || (error && !too_long)) return Close();
     HttpRequest request = ParseHttpRequest(bytes_, !too_long);
-    request.to_loopback = listener_.endpoint_.address().is_loopback();
+    request.to_loopback = listener_.port_->on_loopback();
     const Outcome outcome = listener_.handler_(request);
     if (const Defer* const defer = std::get_if<Defer>(&outcome)) {
       (*defer)(std::make_unique<SocketReply>(listener_.context_, std::move(socket_)));
       return Close();
     }
     bytes_ = SerializeHttpAnswer(std::get<HttpAnswer>(outcome));
-    asio::async_write(
-        socket_, asio::buffer(bytes_),
-        [self = shared_from_this()](const asio::error_code&, size_t) { self->Close(); });
+    asio::async_write(socket_, asio::buffer(bytes_),
+                      [self = Self()](const asio::error_code&, size_t) { self->Close(); });
   }
 
   Listener& listener_;
   tcp::socket socket_;
-  asio::steady_timer timeout_;
   std::string bytes_;  // It holds the request, and then the answer.
 };
 
@@ -170,39 +154,21 @@ HttpServer::Listener::Listener(const std::string& address, Handler handler)
   const tcp::resolver::results_type found =
       ResolveHostPort(*context_, address, tcp::resolver::passive);
   if (found.empty()) throw std::system_error(asio::error::host_not_found);
-  const tcp::endpoint wanted = found.begin()->endpoint();
-  acceptor_.open(wanted.protocol());
-  acceptor_.set_option(tcp::acceptor::reuse_address(true));
-  acceptor_.bind(wanted);
-  acceptor_.listen(kHttpBacklog);
-  endpoint_ = acceptor_.local_endpoint();
+  if (const asio::error_code error = port_->Bind(found.begin()->endpoint())) {
+    throw std::system_error(error);
+  }
 }
 
 void HttpServer::Listener::Run(const std::stop_token& stop) {
-  const std::stop_callback on_stop(stop, [this] { asio::post(*context_, [this] { Close(); }); });
-  Accept();
-  context_->run();
-}
-
-void HttpServer::Listener::Accept() {
-  acceptor_.async_accept([this](const asio::error_code& error, tcp::socket socket) {
-    if (!acceptor_.is_open()) return;
-    if (error) {  // The process may be out of descriptors.
-      pause_.expires_after(kPauseAfterFailedAccept);
-      pause_.async_wait([this](const asio::error_code&) { Accept(); });
-      return;
-    }
-    if (sessions_.size() == kConnectionLimit) sessions_.front()->Close();
-    std::make_shared<Session>(*this, std::move(socket))->Start();
-    Accept();
+  const std::stop_callback on_stop(stop, [this] {
+    asio::post(*context_, [this] {
+      port_->StopAccepting();
+      port_->CloseConnections();
+    });
   });
-}
-
-void HttpServer::Listener::Close() {
-  asio::error_code ignored;
-  acceptor_.close(ignored);
-  pause_.cancel();
-  while (!sessions_.empty()) sessions_.front()->Close();
+  port_->Accept(
+      [this](tcp::socket socket) { std::make_shared<Session>(*this, std::move(socket))->Start(); });
+  context_->run();
 }
 
 std::unique_ptr<HttpServer> HttpServer::Open(const std::string& address, Handler handler) {

@@ -4,7 +4,6 @@
 #include <array>
 #include <asio/ip/tcp.hpp>
 #include <asio/post.hpp>
-#include <asio/steady_timer.hpp>
 #include <boost/beast/http/parser.hpp>
 #include <boost/beast/http/string_body.hpp>
 #include <chrono>
@@ -15,6 +14,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "client/internal/io/connect.h"
+#include "client/monitoring/http_port.h"
 #include "node/gateway/console/console.h"
 #include "node/io/resources.h"
 #include "node/io/tls_gate.h"
@@ -39,56 +39,37 @@ constexpr auto kHttpAcceptRetry = std::chrono::milliseconds(200);
 constexpr const char* kProxyHeaders[] = {"Forwarded", "X-Forwarded-For", "X-Forwarded-Host",
                                          "X-Forwarded-Proto", "X-Real-IP"};
 
-std::string Render(const HttpAnswer& answer, const gateway::Headers& headers, bool head) {
-  const auto reason = http::obsolete_reason(static_cast<http::status>(answer.status));
-  std::string out =
-      absl::StrCat("HTTP/1.1 ", answer.status, " ", std::string(reason),
-                   "\r\nContent-Type: ", answer.content_type,
-                   "\r\nContent-Length: ", answer.body.size(), "\r\nConnection: close\r\n");
-  for (const auto& [name, value] : headers) absl::StrAppend(&out, name, ": ", value, "\r\n");
-  out += "\r\n";
-  if (!head) out += answer.body;
-  return out;
-}
-
 }  // namespace
 
 struct HttpServer::Core : std::enable_shared_from_this<Core> {
   Core(asio::io_context& context, Handler handler_in, PortTls tls)
-      : acceptor(context),
-        retry(context),
+      : port(std::make_shared<monitoring::HttpPort>(
+            context, monitoring::HttpPort::Options{kHttpBacklog, limit, kHttpAcceptRetry})),
         handler(std::move(handler_in)),
         gate(std::move(tls), [this](Socket socket) { Accepted(std::move(socket)); }) {}
 
-  void Accept();
   void Accepted(Socket socket);
 
-  tcp::acceptor acceptor;
-  asio::steady_timer retry;
+  const size_t limit = ProbeConnectionLimit();
+  const std::shared_ptr<monitoring::HttpPort> port;
   Handler handler;
   TlsGate gate;
-  const size_t limit = ProbeConnectionLimit();
-  std::vector<Session*> sessions;  // Open ones, oldest first.
-  size_t console_calls = 0;        // Without an answer yet. At most half of `limit`.
-  size_t large_bodies = 0;         // Sessions with a body over kSmallBodyBytes.
+  size_t console_calls = 0;  // Without an answer yet. At most half of `limit`.
+  size_t large_bodies = 0;   // Sessions with a body over kSmallBodyBytes.
   std::optional<std::vector<std::string>> own_addresses;  // Nothing: Host is not checked.
-  bool on_loopback = false;
   Guard guard;
   Console console;
-  bool closed = false;
 };
 
-struct HttpServer::Session : std::enable_shared_from_this<Session> {
+struct HttpServer::Session : monitoring::HttpPort::Connection {
   Session(std::shared_ptr<Core> core_in, Socket socket_in)
-      : core(std::move(core_in)),
-        socket(std::move(socket_in)),
-        timeout(socket.tcp().get_executor()) {
-    core->sessions.push_back(this);
+      : monitoring::HttpPort::Connection(core_in->port),
+        core(std::move(core_in)),
+        socket(std::move(socket_in)) {
     parser.header_limit(kHeaderBytes);
     parser.body_limit(kBodyBytes);
   }
-  ~Session() {
-    std::erase(core->sessions, this);
+  ~Session() override {
     if (large) --core->large_bodies;
   }
 
@@ -97,16 +78,11 @@ struct HttpServer::Session : std::enable_shared_from_this<Session> {
     Read();
   }
 
-  void CloseAfter(std::chrono::seconds limit) {
-    timeout.expires_after(limit);
-    timeout.async_wait([self = shared_from_this()](const asio::error_code& error) {
-      if (!error) self->Close();
-    });
-  }
+  std::shared_ptr<Session> Self() { return std::static_pointer_cast<Session>(shared_from_this()); }
 
   void Read() {
     socket.Read(asio::buffer(bytes.data() + filled, bytes.size() - filled),
-                [self = shared_from_this()](const asio::error_code& error, size_t got) {
+                [self = Self()](const asio::error_code& error, size_t got) {
                   if (error) return self->Close();
                   self->Take(got);
                 });
@@ -171,7 +147,8 @@ struct HttpServer::Session : std::enable_shared_from_this<Session> {
 
   // With TLS, a browser has compared the name with the node's certificate.
   bool HasForeignHost() const {
-    if (!core->on_loopback || !core->own_addresses || !socket.exporter().empty()) return false;
+    if (!core->port->on_loopback() || !core->own_addresses || !socket.exporter().empty())
+      return false;
     return !auth::PassesHostCheck({Path(), Header("Host"), Header("Accept-Encoding")},
                                   *core->own_addresses);
   }
@@ -187,7 +164,7 @@ struct HttpServer::Session : std::enable_shared_from_this<Session> {
   void RefuseHost() { Answer({403, "text/plain", absl::StrCat(auth::kForeignHost, "\n")}); }
 
   bool ForConsole() const {
-    return core->console && !core->closed && gateway::console::Owns(Path());
+    return core->console && !core->port->stopped() && gateway::console::Owns(Path());
   }
 
   void ServeConsole() {
@@ -203,13 +180,13 @@ struct HttpServer::Session : std::enable_shared_from_this<Session> {
                                  .headers = AllHeaders(),
                                  .body = std::move(parsed.body())};
     CloseAfter(kConsoleTimeout);
-    at_console = true;
+    SetPinned(true);
     ++core->console_calls;
-    core->console(std::move(request), [self = shared_from_this(), home = timeout.get_executor()](
+    core->console(std::move(request), [self = Self(), home = socket.tcp().get_executor()](
                                           gateway::HttpResponse response) mutable {
       asio::post(
           home, [self = std::move(self), sent = gateway::console::Confined(std::move(response))] {
-            self->at_console = false;
+            self->SetPinned(false);
             --self->core->console_calls;
             self->Answer({sent.status, std::string(sent.content_type), sent.body}, sent.headers);
           });
@@ -224,54 +201,31 @@ struct HttpServer::Session : std::enable_shared_from_this<Session> {
       return Answer({405, "text/plain", "only GET is served\n"});
     }
     if (HasForeignHost()) return RefuseHost();
-    Answer(core->closed ? HttpAnswer{503, "text/plain", "closing\n"} : core->handler(Path()));
+    Answer(core->port->stopped() ? HttpAnswer{503, "text/plain", "closing\n"}
+                                 : core->handler(Path()));
   }
 
   void Answer(const HttpAnswer& answer, const gateway::Headers& headers = {}) {
-    out = Render(answer, headers, head);
+    out =
+        monitoring::RenderHttpHead(answer.status, answer.content_type, answer.body.size(), headers);
+    if (!head) out += answer.body;
     socket.Write({asio::buffer(out)},
-                 [self = shared_from_this()](const asio::error_code&, size_t) { self->Close(); });
+                 [self = Self()](const asio::error_code&, size_t) { self->Close(); });
   }
 
-  void Close() {
-    std::erase(core->sessions, this);
-    timeout.cancel();
-    socket.Close();
-  }
+  void CloseSocket() override { socket.Close(); }
 
   std::shared_ptr<Core> core;
   Socket socket;
-  asio::steady_timer timeout;
   http::request_parser<http::string_body> parser;
   std::array<char, kHeaderBytes + 1024> bytes;
   size_t filled = 0;
   bool head = false;
-  bool large = false;       // It counts in `large_bodies`.
-  bool at_console = false;  // Its request is whole, and the console has not answered yet.
+  bool large = false;  // It counts in `large_bodies`.
   std::string out;
 };
 
-void HttpServer::Core::Accept() {
-  acceptor.async_accept(
-      [self = shared_from_this()](const asio::error_code& error, tcp::socket socket) {
-        if (self->closed || error == asio::error::operation_aborted) return;
-        if (error) {  // Out of descriptors: later.
-          self->retry.expires_after(kHttpAcceptRetry);
-          self->retry.async_wait([self](const asio::error_code& stopped) {
-            if (!stopped && !self->closed) self->Accept();
-          });
-          return;
-        }
-        self->gate.Admit(std::move(socket), 0, self->limit);
-        self->Accept();
-      });
-}
-
 void HttpServer::Core::Accepted(Socket socket) {
-  if (sessions.size() >= limit) {
-    const auto may_go = [](const Session* session) { return !session->at_console; };
-    (*std::find_if(sessions.begin(), sessions.end(), may_go))->Close();
-  }
   std::make_shared<Session>(shared_from_this(), std::move(socket))->Start();
 }
 
@@ -279,10 +233,7 @@ HttpServer::HttpServer(AsioExecutor* executor, Handler handler, PortTls tls)
     : core_(std::make_shared<Core>(executor->context(), std::move(handler), std::move(tls))) {}
 
 HttpServer::~HttpServer() {
-  asio::error_code ignored;
-  core_->closed = true;
-  core_->acceptor.close(ignored);
-  core_->retry.cancel();
+  core_->port->StopAccepting();
   core_->gate.Close();
 }
 
@@ -300,24 +251,19 @@ absl::StatusOr<std::string> HttpServer::Listen(const std::string& address) {
   return bound;
 }
 
-void HttpServer::Accept() { core_->Accept(); }
+void HttpServer::Accept() {
+  core_->port->Accept(
+      [core = core_](tcp::socket socket) { core->gate.Admit(std::move(socket), 0, core->limit); });
+}
 
 absl::StatusOr<std::string> HttpServer::Bind(const std::string& address) {
   const absl::StatusOr<tcp::endpoint> found = client::internal::EndpointToListenOn(address);
   if (!found.ok()) return found.status();
-  const tcp::endpoint& endpoint = *found;
-  asio::error_code error;
-  core_->acceptor.open(endpoint.protocol(), error);
-  if (!error) core_->acceptor.set_option(tcp::acceptor::reuse_address(true), error);
-  if (!error) core_->acceptor.bind(endpoint, error);
-  if (!error) core_->acceptor.listen(kHttpBacklog, error);
-  if (error) {
+  if (const asio::error_code error = core_->port->Bind(*found)) {
     return absl::UnavailableError(
         absl::StrCat("cannot listen on ", address, ": ", error.message()));
   }
-  const uint16_t port = core_->acceptor.local_endpoint(error).port();
-  core_->on_loopback = endpoint.address().is_loopback();
-  return WithPort(address, port);
+  return WithPort(address, core_->port->endpoint().port());
 }
 
 }  // namespace fastpath::node

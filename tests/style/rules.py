@@ -60,7 +60,7 @@ ROOMS = {
     "partition": dict(rooms=("pure", "raft", "storage"), libraries=("absl", "protobuf")),
     "node/io": dict(rooms=("node", "node/gateway", "client", "client/aws", "client/backup", "client/internal",
                            "client/internal/io", "client/internal/io/tls", "client/process", "partition", "pure",
-                           "storage", "raft"),
+                           "storage", "raft", "client/monitoring"),
                     libraries=("absl", "protobuf", "asio", "beast", "spdlog", "prometheus", "posix")),
     # A client inside the node: node/gateway/DESIGN.md says why.
     "node/gateway": dict(rooms=("client", "client/backup", "client/formats", "client/internal", "partition", "pure",
