@@ -29,6 +29,7 @@
 #include "client/triggers/trigger.h"
 #include "client/triggers/webhook.h"
 #include "partition/model/changes.h"
+#include "partition/protocol/backoff.h"
 
 namespace fastpath::client::cli {
 namespace {
@@ -36,8 +37,7 @@ namespace {
 constexpr size_t kWebhookSecretLeastBytes = 16;
 constexpr size_t kGroupNameLimitBytes = 255;
 constexpr uint32_t kTriggerReadLimit = 1000;  // A page of a stream has no more records.
-constexpr Milliseconds kBacklogPause{5000};
-constexpr Milliseconds kFirstBacklogPause{250};  // It doubles up to the usual one.
+constexpr Backoff<Milliseconds> kBacklogPauses{Milliseconds(250), Milliseconds(5000)};
 // A healthy group is behind by at most this, a window and an invocation.
 constexpr Milliseconds kBacklogAgeLimit{60'000};
 
@@ -213,8 +213,8 @@ std::jthread WatchBacklog(Client& client, const TriggerArguments& given, LogCloc
     std::mutex mutex;
     std::condition_variable_any never;
     std::unique_lock lock(mutex);
-    for (Milliseconds pause = kFirstBacklogPause; !stop.stop_requested();
-         pause = std::min(2 * pause, kBacklogPause)) {
+    for (Milliseconds pause = kBacklogPauses.first; !stop.stop_requested();
+         pause = kBacklogPauses.After(pause)) {
       monitor.Measured(BacklogOf(client, given, *clock));
       never.wait_for(lock, stop, pause, [] { return false; });
     }

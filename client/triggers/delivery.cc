@@ -6,13 +6,13 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "client/triggers/batch_response.h"
+#include "partition/protocol/backoff.h"
 
 namespace fastpath::client::triggers {
 namespace {
 
-constexpr std::chrono::milliseconds kFirstPause{100};
-constexpr std::chrono::milliseconds kLongestPause{30'000};
-constexpr uint32_t kDoublingsLimit = 16;
+constexpr Backoff<std::chrono::milliseconds> kDeliveryPauses{std::chrono::milliseconds(100),
+                                                             std::chrono::milliseconds(30'000)};
 
 // Lambda ignores a report that it does not expect, and so loses the failed records.
 absl::StatusOr<size_t> HandledBy(const Answer& answer, Records event, bool reports_failures) {
@@ -25,9 +25,7 @@ absl::StatusOr<size_t> HandledBy(const Answer& answer, Records event, bool repor
 
 }  // namespace
 
-std::chrono::milliseconds PauseAfter(uint32_t failures) {
-  return std::min(kLongestPause, kFirstPause * (1 << std::min(failures - 1, kDoublingsLimit)));
-}
+std::chrono::milliseconds PauseAfter(uint32_t failures) { return kDeliveryPauses.At(failures - 1); }
 
 Delivery::Delivery(const Policy& policy, std::vector<Record> records)
     : policy_(policy), records_(std::move(records)) {
@@ -56,7 +54,8 @@ Delivery::Step Delivery::Next(int64_t now_us) const {
 
 Delivery::Verdict Delivery::Invoked(const Step& step, const Answer& answer) {
   if (answer.kind == Answer::kUnavailable) {
-    return {0, answer.text, std::clamp(answer.retry_after, PauseAfter(++setbacks_), kLongestPause)};
+    return {0, answer.text,
+            std::clamp(answer.retry_after, PauseAfter(++setbacks_), kDeliveryPauses.limit)};
   }
   const absl::StatusOr<size_t> counted = HandledBy(answer, step.records, policy_.reports_failures);
   const size_t handled = counted.value_or(0);

@@ -8,12 +8,12 @@
 
 #include "absl/strings/str_cat.h"
 #include "partition/commands/command_version.h"
+#include "partition/protocol/backoff.h"
 
 namespace fastpath::node {
 namespace {
 
-constexpr Micros kPauseMin_us = 50'000;
-constexpr Micros kPauseMax_us = 1'000'000;
+constexpr Backoff<Micros> kRedialPauses_us{50'000, 1'000'000};
 // For connecting and the handshake: a peer that dies in between sends nothing.
 constexpr Micros kHandshakeTimeout_us = 3'000'000;
 constexpr size_t kWaitingLimitBytes = 4u << 20;
@@ -258,7 +258,7 @@ void Transport::Link::Down(const absl::Status& why) {
   state_ = State::kDown;
   // This may run inside the connection's own callback, which it survives.
   connection_.reset();
-  pause_ = std::clamp(pause_ * 2, kPauseMin_us, kPauseMax_us);
+  pause_ = kRedialPauses_us.After(pause_);
   retry_at_ = owner_->clock_->Monotonic() + pause_;
   batch_.Take();
   waiting_.clear();

@@ -32,12 +32,13 @@
 #include "client/hybrid/projector/sweep.h"
 #include "client/hybrid/workers/stop.h"
 #include "client/hybrid/write_behind/consolidator.h"
+#include "partition/protocol/backoff.h"
 
 namespace fastpath::hybrid {
 namespace {
 
-constexpr std::chrono::milliseconds kFirstPause{200};
-constexpr std::chrono::seconds kPauseLimit{5};
+constexpr Backoff<std::chrono::milliseconds> kDaemonPauses{std::chrono::milliseconds(200),
+                                                           std::chrono::milliseconds(5000)};
 constexpr std::chrono::seconds kSayEvery{60};
 constexpr std::chrono::milliseconds kKeepHouseEvery{500};
 constexpr std::chrono::seconds kCompareWithPairEvery{2};
@@ -126,7 +127,7 @@ absl::Status Daemon::Run() {
   }
   housekeeping_.Start([this](const std::stop_token& stop) { KeepHouse(stop); });
   rounds_.Use(options_.config.mappings);
-  std::chrono::milliseconds pause = kFirstPause;
+  std::chrono::milliseconds pause = kDaemonPauses.first;
   while (!stop_.stop_requested()) {
     const auto begun = std::chrono::steady_clock::now();
     absl::Status status = WaitForLease();
@@ -134,12 +135,12 @@ absl::Status Daemon::Run() {
     counters_.streaming = false;
     SetActive(!stop_.stop_requested() && holder_ != nullptr && holder_->held());
     if (stop_.stop_requested()) break;
-    if (status.ok()) pause = kFirstPause;
+    if (status.ok()) pause = kDaemonPauses.first;
     if (!status.ok()) status = OnBroken(status);
     if (!status.ok()) return status;
-    if (std::chrono::steady_clock::now() - begun > kPauseLimit) pause = kFirstPause;
+    if (std::chrono::steady_clock::now() - begun > kDaemonPauses.limit) pause = kDaemonPauses.first;
     SleepFor(pause, stop_);
-    pause = std::min<std::chrono::milliseconds>(pause * 2, kPauseLimit);
+    pause = kDaemonPauses.After(pause);
   }
   return absl::OkStatus();
 }

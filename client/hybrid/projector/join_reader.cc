@@ -17,6 +17,7 @@
 #include "client/hybrid/projector/reread.h"
 #include "client/hybrid/workers/stop.h"
 #include "partition/model/key.h"
+#include "partition/protocol/backoff.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -27,7 +28,8 @@ constexpr size_t kLinksAtOnce = 200;  // In one statement.
 constexpr size_t kKeysAtOnce = 500;
 // The stream brings a commit a moment before queries see it; long before, if PostgreSQL waits for a
 // synchronous standby.
-constexpr std::chrono::milliseconds kUnseenPauseLimit{50};
+constexpr Backoff<std::chrono::milliseconds> kUnseenPauses{std::chrono::milliseconds(1),
+                                                           std::chrono::milliseconds(50)};
 // Without an index PostgreSQL may need long to find the rows that a change belongs to.
 constexpr std::chrono::minutes kQueryLimit{10};
 // One locked table may be in every query, so the first try hardly waits.
@@ -214,7 +216,8 @@ absl::Status JoinReader::ReadVisible(Session& session, Changes::Turn& turn) {
   }
   if (count == 0) {
     std::chrono::milliseconds& pause = turn.jobs.front().unseen_pause;
-    turn.due = batch.begun + std::exchange(pause, std::min(pause * 2, kUnseenPauseLimit));
+    pause = kUnseenPauses.After(pause);
+    turn.due = batch.begun + pause;
     return absl::OkStatus();
   }
   session.prepared.NoteChanges(count);

@@ -51,7 +51,7 @@ class JoinReader {
     Position position;        // Above that of every change added before.
     uint32_t transaction = 0;
     Projector::Done done;                       // Runs once Fastpath has all its items.
-    std::chrono::milliseconds unseen_pause{1};  // Until the next look, if queries do not see it.
+    std::chrono::milliseconds unseen_pause{0};  // The last pause while queries did not see it.
   };
 
   // Runs after a search of step 2, before its changes end.

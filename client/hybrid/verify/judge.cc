@@ -16,6 +16,7 @@
 #include "client/hybrid/workers/stop.h"
 #include "client/hybrid/workers/worker.h"
 #include "partition/model/seed.h"
+#include "partition/protocol/backoff.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -24,7 +25,7 @@ using Clock = std::chrono::steady_clock;
 using std::chrono::milliseconds;
 
 constexpr int kQuickLooks = 5;
-constexpr milliseconds kFirstLookPause{10};  // Doubled with each look.
+constexpr Backoff<milliseconds> kQuickLookPauses{milliseconds(10), milliseconds(160)};
 constexpr int kSnapshots = 4;
 constexpr std::chrono::seconds kSnapshotLimit{60};  // Transactions that are open must end first.
 constexpr milliseconds kAskEvery{100};
@@ -98,9 +99,8 @@ absl::Status VerifyJudge::CheckTables(Postgres& postgres) const {
 
 absl::Status VerifyJudge::Settle(Postgres& postgres, std::vector<RowKey> keys) {
   RemoveRepeats(keys);  // A key may be found through its row and its item.
-  milliseconds pause = kFirstLookPause;
-  for (int i = 0; i < kQuickLooks && !keys.empty(); ++i, pause *= 2) {
-    if (absl::Status status = Pause(pause); !status.ok()) return status;
+  for (int i = 0; i < kQuickLooks && !keys.empty(); ++i) {
+    if (absl::Status status = Pause(kQuickLookPauses.At(i)); !status.ok()) return status;
     if (absl::Status status = LookAgain(postgres, keys); !status.ok()) return status;
   }
   Suspects suspects;

@@ -20,7 +20,6 @@ constexpr std::chrono::milliseconds kFindTablesEvery{500};
 constexpr std::chrono::milliseconds kPauseAfterError{500};
 constexpr std::chrono::seconds kCheckColumnsEvery{5};
 constexpr std::chrono::seconds kLogErrorsEvery{10};
-constexpr std::chrono::seconds kRetryPauseLimit{60};
 // The other groups' next pass must not wait long for a split that meta has not entered.
 constexpr int kPassMapsLimit = 20;
 
@@ -122,7 +121,7 @@ Consolidator::Clock::time_point Consolidator::Serve(Schedule& table) {
   }
   if (!table.pass.done()) {
     Step(table, table.pass);
-    if (table.pass.refused > 0) table.retry_pause = kFirstRetryPause;
+    if (table.pass.refused > 0) table.retry_pause = kRetryPauses.first;
     if (!table.pass.done()) return now;
   }
   if (table.pass_failed) return table.pass_due;
@@ -150,11 +149,11 @@ void Consolidator::Retry(Schedule& table) {
   if (table.retry.done()) {
     if (!table.pass.saw_aside || Clock::now() < table.retried + table.retry_pause) return;
     table.retry = NewPass(api::ReadOwedRequest::ASIDE);
-    table.retry_pause = std::min(table.retry_pause * 2, kRetryPauseLimit);
+    table.retry_pause = kRetryPauses.After(table.retry_pause);
   }
   Step(table, table.retry);
   table.retried = Clock::now();
-  if (table.retry.written > 0) table.retry_pause = kFirstRetryPause;
+  if (table.retry.written > 0) table.retry_pause = kRetryPauses.first;
 }
 
 void Consolidator::Step(Schedule& table, FeedPass& pass) {

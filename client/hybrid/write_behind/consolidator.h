@@ -20,6 +20,7 @@
 #include "client/hybrid/workers/worker.h"
 #include "client/hybrid/write_behind/draft_gate.h"
 #include "client/hybrid/write_behind/table_feed.h"
+#include "partition/protocol/backoff.h"
 
 namespace fastpath::hybrid {
 
@@ -31,7 +32,8 @@ class Consolidator {
 
  private:
   using Clock = std::chrono::steady_clock;
-  static constexpr std::chrono::seconds kFirstRetryPause{1};
+  static constexpr Backoff<std::chrono::seconds> kRetryPauses{std::chrono::seconds(1),
+                                                              std::chrono::seconds(60)};
 
   struct Schedule {
     Schedule(FeedLinks own, const std::string& table, const PairConfig& config,
@@ -52,7 +54,7 @@ class Consolidator {
     bool pass_failed = false;
     FeedPass retry = {};  // Through the rows that are set aside.
     Clock::time_point retried = {};
-    std::chrono::seconds retry_pause = kFirstRetryPause;
+    std::chrono::seconds retry_pause = kRetryPauses.first;
     Clock::time_point paused_until = {};  // After an error.
     Clock::time_point logged = {};
   };

@@ -7,11 +7,13 @@
 #include "client/hybrid/wait/request.h"
 #include "client/hybrid/workers/worker.h"
 #include "partition/model/codec.h"
+#include "partition/protocol/backoff.h"
 
 namespace fastpath::hybrid::repository {
 namespace {
 
-constexpr std::chrono::milliseconds kProjectedPauseLimit{50};
+constexpr Backoff<std::chrono::milliseconds> kProjectedPauses{std::chrono::milliseconds(1),
+                                                              std::chrono::milliseconds(50)};
 
 std::string QueryKey(const Request& request, const client::QueryOptions& query) {
   std::string key;
@@ -66,7 +68,7 @@ Done AwaitProjected(const Request& request, WriteToken token, bool in_indexes) {
   if (token.version == 0 || FastpathLeads(request.mode)) return client::Nothing();
   // A deleted row needs no wait: its item is checked if the query finds it.
   if (token.deleted && KeyOfMapped(request.type.mapping, token.entity)) return client::Nothing();
-  for (std::chrono::milliseconds pause{1};; pause = std::min(pause * 2, kProjectedPauseLimit)) {
+  for (auto pause = kProjectedPauses.first;; pause = kProjectedPauses.After(pause)) {
     const Expected<bool> projected = IsProjected(request, token, in_indexes);
     if (!projected.ok()) return projected.error();
     if (*projected) return client::Nothing();
