@@ -14,6 +14,7 @@ const { TooLate, errorOfCall, malformed, reset } = require('../errors');
 const MAX_ANSWER_BYTES = 128 << 20; // For one call. A batch has up to 16 MiB, and JSON can make six bytes of one.
 const JSON_TYPE = 'application/x-amz-json-1.0';
 const ANSWER_LINE = /^(\d{1,3}) ([2-5]\d\d) (\w+) (\d+) /;
+const NUMBER_BYTES = 4; // The most that a line's number takes, with its space.
 const LINE_FEED = 10;
 
 /** @param {Headers | undefined} headers */
@@ -92,6 +93,8 @@ class Exchange {
     this.#headers = headers;
     if (status === 200 && headers.date) this.#transport.skew.noteSuccess(headers, this.#sentAtMs);
     this.#transport.noteAnnouncement(status, headers['fastpath-bundles']);
+    // A bundle's head answers no call yet: lines follow, or its calls may be sent again singly.
+    if (this.#tries.length === 1) this.#tries[0].answerBegan();
   }
 
   /** @param {Buffer} bytes */
@@ -101,7 +104,11 @@ class Exchange {
       if (this.#parts.length) this.#keep(bytes.subarray(at, end));
       this.#answerLine(this.#parts.length ? this.#takeText() : bytes.toString('utf8', at, end));
     }
-    if (at < bytes.length) this.#keep(bytes.subarray(at));
+    if (at < bytes.length) {
+      const lacksNumber = this.#hasLines && this.#partsBytes < NUMBER_BYTES;
+      this.#keep(bytes.subarray(at));
+      if (lacksNumber) this.#noteBegunLine();
+    }
     this.#closeIfUseless();
   }
 
@@ -127,6 +134,11 @@ class Exchange {
   #refusesBundles(text) {
     if (this.#status !== 400) return this.#status === 413;
     return !this.#headers['fastpath-bundles'] || text.includes('InvalidBundleException');
+  }
+
+  #noteBegunLine() {
+    const number = /^(\d+) /.exec(Buffer.concat(this.#parts, NUMBER_BYTES).toString());
+    if (number) this.#tries[Number(number[1])]?.answerBegan();
   }
 
   /** @param {string} line */

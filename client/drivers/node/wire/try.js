@@ -57,6 +57,11 @@ class Try {
     clearTimeout(this.#connectTimer);
   }
 
+  /** As in the SDK, requestTimeout does not cover the answer's body. */
+  answerBegan() {
+    clearTimeout(this.#requestTimer);
+  }
+
   /** @param {Answer} answer */
   answer(answer) {
     this.#end();
