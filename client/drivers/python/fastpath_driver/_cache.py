@@ -143,8 +143,9 @@ class Caches:
         self.everything: Written = [(table, None) for table in limits]
 
     def for_get(self, request: Json) -> TableCache | None:
-        """Only an eventually consistent get of a whole item uses a cache."""
-        plain = len(request) == 2 or len(request) == 3 and request.get("ConsistentRead") is False
+        """Only an eventually consistent get of a whole item uses a cache. PynamoDB always asks for the total capacity."""
+        plain = len(request) == 2 or len(request) == (
+            2 + (request.get("ConsistentRead") is False) + (request.get("ReturnConsumedCapacity") in ("NONE", "TOTAL")))
         return self.tables.get(request["TableName"]) if plain else None
 
     def evict(self, written: Written) -> None:

@@ -167,6 +167,10 @@ class Driver:
         if not (result := shortcut.decode("GetItem", found)):
             return read()[0]
         result["ResponseMetadata"]["RetryAttempts"] = 0
+        if encoded.get("ReturnConsumedCapacity") == "TOTAL":
+            result["ConsumedCapacity"] = {"TableName": encoded["TableName"], "CapacityUnits": 0.0}
+        elif "ConsumedCapacity" in result:  # The get that filled the entry asked for it.
+            del result["ConsumedCapacity"]
         call.cached = True
         self._process().count("cached")
         return result

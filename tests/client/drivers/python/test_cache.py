@@ -40,9 +40,19 @@ class Scripted(DriverTest):
     def test_only_plain_eventual_gets_use_it(self):
         self.assertEqual(self.misses("aba") + self.misses("a", ConsistentRead=False), "ab")
         self.assertIs(json.loads(self.server.requests[0].body)["ConsistentRead"], True)
-        for more in ({"ConsistentRead": True}, {"ProjectionExpression": "p"}, {"ReturnConsumedCapacity": "TOTAL"}, {"table": "others"}):
+        for more in ({"ConsistentRead": True}, {"ProjectionExpression": "p"}, {"ReturnConsumedCapacity": "INDEXES"}, {"table": "others"}):
             self.assertEqual(self.misses("aa", **more), "aa")
         self.assertEqual(status(self.db).calls.cached, 2)
+
+    def test_a_hit_consumes_no_capacity(self):
+        def consumed(key, *kinds):
+            return [get(self.db, key, ReturnConsumedCapacity=kind).get("ConsumedCapacity") for kind in kinds]
+
+        zero, one = ({"TableName": "things", "CapacityUnits": units} for units in (0.0, 1.0))
+        self.server.script(answer({"ConsumedCapacity": one}), answer())
+        self.assertEqual(consumed("a", "TOTAL", "TOTAL", "NONE") + consumed("b", "NONE", "TOTAL"), [one, zero, None, None, zero])
+        self.assertEqual(len(self.server.requests), 2)
+        self.assertEqual(self.misses("aa", ReturnConsumedCapacity="TOTAL", ConsistentRead=True), "aa")
 
     def test_each_caller_gets_its_own_copy(self):
         self.server.script(answer({"Item": KEY}))

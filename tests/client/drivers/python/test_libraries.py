@@ -8,7 +8,7 @@ from unittest import mock
 from support import PACKAGE, DriverTest, answer, boto3, get, node, sdk
 import botocore.client
 import wrapt
-from fastpath_driver import Calls, accelerate, status
+from fastpath_driver import Cache, Calls, accelerate, bust, status
 from opentelemetry.sdk.trace import TracerProvider
 from opentelemetry.sdk.trace.export import SimpleSpanProcessor
 from opentelemetry.sdk.trace.export.in_memory_span_exporter import InMemorySpanExporter
@@ -114,6 +114,19 @@ class Libraries(DriverTest):
         with TransactWrite(connection=connection) as transaction:
             transaction.save(self.model()("a", 1))
         self.assertEqual(status(connection).calls, Calls(accelerated=1))
+
+    def test_a_model_uses_the_cache(self):
+        model = self.model()
+        accelerate(model, cache={model.Meta.table_name: Cache(3600)})
+        note = model("a", 1)
+        for version in (1, 2):
+            note.save()
+            self.assertEqual(([model.get("a", 1).version for _ in range(2)], status(model).calls.cached), ([version] * 2, version))
+        with TransactWrite(connection=Connection(host=node().url)) as transaction:
+            transaction.save(note)
+        self.assertEqual([model.get("a", 1, consistent_read=strong).version for strong in (True, False)], [3, 2])
+        bust(model, model.Meta.table_name, {"p": {"S": "a"}, "s": {"N": "1"}})
+        self.assertEqual(model.get("a", 1).version, 3)
 
     def test_pynamodb(self):
         model = accelerate(self.model(), required=True)
