@@ -11,7 +11,7 @@ import threading
 import time
 from collections.abc import Iterator
 
-from ._http import BadAnswer
+from ._http import BadAnswer, CutAnswer
 from ._sdk import NETWORK_ERRORS
 from ._signing import JSON
 from ._transport import Answer, Connection, Outcome, Request, Transport
@@ -53,6 +53,14 @@ class Lines:
             body = line[fields.end():]
             yield number, Answer(int(fields[2]), {**self._headers, "x-amzn-requestid": fields[3].decode(),
                                                   "x-amz-crc32": fields[4].decode(), "content-length": str(len(body))}, body)
+
+    def cut(self) -> dict[int, CutAnswer]:
+        """Returns the error for the call whose line has begun, by its number."""
+        line = b"".join(self.begun)
+        fields = _LINE.match(line)
+        if not fields or int(fields[1]) not in self.missing:
+            return {}
+        return {int(fields[1]): CutAnswer((int(fields[2]), {"x-amz-crc32": fields[4].decode()}, line[fields.end():]))}
 
 
 class _Caller:
@@ -199,6 +207,9 @@ class _Lane:
                 self._settle(bundle, caller, None if _refuses_bundle(answer) else answer)
 
     def _fail(self, bundle: _Bundle, error: Exception) -> None:
+        if bundle.lines and isinstance(error, CutAnswer):
+            for number, cut in bundle.lines.cut().items():
+                self._settle(bundle, bundle.sent[number], self._transport.sdk.network_error(cut))
         with self._mutex:
             callers = list(bundle.waiting)
         for caller in callers:

@@ -11,7 +11,7 @@ from ._bundles import Bundler
 from ._decoding import decoder
 from ._encoding import UNUSUAL, Encoder
 from ._hooks import OPERATIONS, READS, Hooks
-from ._sdk import UNSENT_ERRORS, Json, Sdk
+from ._sdk import UNSENT_ERRORS, Json, Sdk, checksum_error
 from ._signing import Credentials, fit_in_headers
 from ._transport import Answer, Outcome, Request, TooLate
 
@@ -79,6 +79,8 @@ class Shortcut:
             delay_s = hooks.retry_delay_s(operation, request.attempt, context, response, error)
             later = None if delay_s is None else self._retry(request, bundler, delay_s)
             if later is None:
+                if delay_s is not None and isinstance(outcome, Answer):  # The SDK would have retried, and not used a damaged answer.
+                    error = checksum_error(outcome.headers, outcome.body)
                 if error:
                     raise error
                 return self._conclude(request, context, response), None

@@ -16,6 +16,14 @@ class BadAnswer(ConnectionError):
     """The answer is cut or malformed, so its connection cannot be used again."""
 
 
+class CutAnswer(BadAnswer):
+    """The connection has ended early. `part` has the status, headers and body so far, if the body's length was announced."""
+
+    def __init__(self, part: tuple[int, dict[str, str], bytes] | None = None) -> None:
+        super().__init__("the connection ended before the answer did")
+        self.part = part
+
+
 class Parser:
     def __init__(self) -> None:
         self.status = 0  # 0 until the head is whole.
@@ -31,7 +39,7 @@ class Parser:
         """Returns the part of the body that `data` has. Empty data means that the connection has ended."""
         if not data:
             if self._state != _UNTIL_CLOSE:
-                raise BadAnswer("the connection ended before the answer did")
+                raise CutAnswer
             self.done = True
         self._fed_bytes += len(data)
         if self._fed_bytes > ANSWER_LIMIT_BYTES:

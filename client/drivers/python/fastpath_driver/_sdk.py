@@ -8,6 +8,7 @@ import os
 import socket
 import ssl
 import urllib.parse
+import zlib
 from datetime import datetime
 from typing import Any
 
@@ -16,6 +17,7 @@ import botocore.awsrequest  # type: ignore
 import botocore.exceptions  # type: ignore
 import urllib3  # type: ignore
 
+from ._http import CutAnswer
 from ._names import Name
 from ._signing import Credentials
 
@@ -42,6 +44,14 @@ def utc_now() -> datetime:
     return now
 
 
+def checksum_error(headers: dict[str, str], body: bytes) -> Exception | None:
+    expected, actual = headers.get("x-amz-crc32", ""), zlib.crc32(body)
+    if not expected.isdecimal() or expected == str(actual):
+        return None
+    error: Exception = botocore.exceptions.ChecksumError(checksum_type="crc32", expected_checksum=expected, actual_checksum=actual)
+    return error
+
+
 class Sdk:
     def __init__(self, client: Any) -> None:
         self._client = client
@@ -53,6 +63,8 @@ class Sdk:
         self.read_timeout_s: float | None = config.read_timeout
         self.pool_size: int = config.max_pool_connections
         self._in_lambda = "AWS_LAMBDA_FUNCTION_NAME" in os.environ
+        # urllib3 1 does not check a body's length, and only the legacy mode raises an error for a wrong checksum.
+        self._finds_cuts_by_checksum = urllib3.__version__.startswith("1.") and config.retries["mode"] == "legacy"
         self._check_settings(url)
         utc_now()
         self._name = Name()
@@ -129,6 +141,10 @@ class Sdk:
 
     def network_error(self, cause: Exception) -> Exception:
         """Returns the SDK's error for one of NETWORK_ERRORS."""
+        if self._finds_cuts_by_checksum and isinstance(cause, CutAnswer) and cause.part:
+            status, headers, body = cause.part
+            if status < 500 and (mismatch := checksum_error(headers, body)):
+                return mismatch
         kinds = ((_TLS_ERRORS, botocore.exceptions.SSLError),
                  (urllib3.exceptions.NewConnectionError, botocore.exceptions.EndpointConnectionError),
                  (urllib3.exceptions.ConnectTimeoutError, botocore.exceptions.ConnectTimeoutError),

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from . import _clock
-from ._http import Parser
+from ._http import CutAnswer, Parser
 from ._sdk import NETWORK_ERRORS, Sdk, is_readable, utc_now
 from ._signing import Credentials, Signer
 
@@ -73,8 +73,13 @@ class Connection:
 
     def receive_rest(self, timeout_s: float | None, first: bytes = b"") -> Answer:
         parts = [first]
-        while not self.parser.done:
-            parts.append(self.receive(timeout_s))
+        try:
+            while not self.parser.done:
+                parts.append(self.receive(timeout_s))
+        except CutAnswer as cut:
+            if "content-length" in self.parser.headers:
+                cut.part = self.parser.status, self.parser.headers, b"".join(parts)
+            raise
         return Answer(self.parser.status, self.parser.headers, b"".join(parts))
 
     def set_timeout(self, timeout_s: float | None) -> None:

@@ -11,7 +11,8 @@ import threading
 import types
 from unittest import mock
 
-from support import CLOSE, DriverTest, add, answer, effort, eventually, fast, get, node, nodes, outcome, refusal, sdk
+from support import (CHUNKED, CLOSE, KEY, DriverTest, add, answer, chunk, effort, eventually, fast, get, line, node, nodes, outcome,
+                     refusal, sdk)
 from botocore import exceptions
 from botocore.auth import SigV4Auth
 from botocore.awsrequest import AWSRequest
@@ -43,6 +44,31 @@ class Retries(DriverTest):
             for script in [[fault, last] for fault in faults for last in (fault, answer())]:
                 self.assertEqual(*(run(db, script) for db in clients), (mode, script))
             self.assertEqual(status(clients[0]).calls.sdk, 0)
+
+    def test_a_cut_body_gives_the_sdks_error(self):
+        def run(db, *script):
+            self.server.script(*script)
+            return outcome(add, db), len(self.server.requests)
+
+        ours, theirs = (make(self.server, attempts=2, mode="legacy") for make in (fast, sdk))
+        for part in (answer()[:-1], answer()[:-2], refusal("ValidationException")[:-1], CHUNKED + chunk(b"{")):
+            for last in ([part, CLOSE], answer()):
+                self.assertEqual(*(run(db, [part, CLOSE], last) for db in (ours, theirs)), part)
+        self.bundle_lone_calls()
+        ours, theirs = (make(self.server, mode="legacy") for make in (fast, sdk))
+        run(ours, answer(Fastpath_Bundles=1))
+        self.assertEqual(run(ours, [CHUNKED + chunk(line(0)[:-2]), CLOSE]), run(theirs, [answer()[:-1], CLOSE]))
+        self.assertEqual(status(ours).calls.bundled, 1)
+
+    def test_a_cut_item_never_looks_absent(self):
+        for mode, headers in (("standard", {}), ("legacy", {"x_amz_crc32": None})):
+            self.server.script([answer({"Item": KEY}, **headers)[:-1], CLOSE])
+            self.assertRaises(exceptions.ConnectionClosedError, get, fast(self.server, mode=mode))
+
+    def test_a_damaged_answer_is_no_success_when_a_retry_is_too_late(self):
+        self.server.serve = lambda _: self.pass_time(61) or answer(x_amz_crc32=1)
+        for mode in ("legacy", "standard"):
+            self.assertRaises(exceptions.ChecksumError, add, fast(self.server, attempts=2, mode=mode))
 
     def test_successes_refill_the_quota_of_retries(self):
         db = fast(self.server, attempts=1000)
