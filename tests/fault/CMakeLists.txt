@@ -83,7 +83,7 @@ add_test(NAME fault_names COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_S
 fastpath_cluster_suite(fault_names)
 set_tests_properties(fault_names PROPERTIES TIMEOUT 600 LABELS "slow;rocksdb" SKIP_RETURN_CODE 77 ENVIRONMENT
   "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/support")
-fastpath_needs(fault_names PROGRAMS fastpath-pair PACKAGES system)
+fastpath_needs(fault_names PROGRAMS fastpath-pair PACKAGES javascript system)
 
 add_test(NAME fault_stretched COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/stretched_test.py)
 fastpath_cluster_suite(fault_stretched)

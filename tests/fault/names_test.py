@@ -11,7 +11,7 @@ import sys
 import unittest
 
 from name_server import NameServer
-from node import TIMEOUT_S, CommandLine, NodeProcess, ask, eventually, folder
+from node import ROOT, TIMEOUT_S, CommandLine, NodeProcess, ask, eventually, folder
 
 BIN = pathlib.Path(os.environ["FASTPATH_BIN"]).resolve()
 UNSHARE = ["unshare", "--user", "--map-root-user", "--net", "--mount"]
@@ -189,6 +189,40 @@ class OtherServers(Case):
             from = "public.things"
             key.id = "{{id}}"''')
         self.expect_calls([BIN / "fastpath-pair", "run", "--config", self.here / "pair.toml"])
+
+
+class Drivers(Case):
+    def expect_last_address(self, *command):
+        """For each line of its input, the command prints the address of server.test, or "none"."""
+        def address():
+            print(file=process.stdin, flush=True)
+            return process.stdout.readline().strip()
+
+        (self.here / "nsswitch.conf").write_text("passwd: files\nhosts: dns files\n")
+        ip = self.server.names["server.test"] = next(ADDRESSES)
+        process = self.enterContext(subprocess.Popen(command, cwd=ROOT / "client/drivers", text=True,
+                                                     stdin=subprocess.PIPE, stdout=subprocess.PIPE))
+        for self.server.failing in (False, True, True, False):
+            self.assertEqual(address(), ip)
+        self.server.names.clear()
+        eventually("a name that is gone has no last address", lambda: address() == "none")
+
+    def test_node(self):
+        self.expect_last_address("node", "-e", """
+            const name = new (require('./node/wire/names').Name)([]);
+            process.stdin.on('data', () => name.lookup('server.test', {}, (error, ip) => console.log(ip || 'none')));""")
+
+    def test_python(self):
+        self.expect_last_address(sys.executable, "-Buc", """if True:
+            import sys
+            sys.path.append("python/fastpath_driver")
+            import _names
+            name = _names.Name()
+            for _ in sys.stdin:
+                try:
+                    print(*name.addresses("server.test", 0))
+                except OSError:
+                    print("none")""")
 
 
 def main():

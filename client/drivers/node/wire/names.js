@@ -8,6 +8,18 @@ const { nowMs } = require('../clock');
 
 const PATIENCE_MS = 1000; // For a new answer, before the last addresses are used.
 const STAYS_SLOW_MS = 30_000; // For so long after a slow look-up, nobody waits for the next one.
+const CONFIRM_MS = 2000; // For each name server to confirm that a name is gone.
+
+/** dns.lookup gives the verdict of the last source in nsswitch.conf. With "dns myhostname", it thus denies a name whose server
+ * has only failed. A new resolver reads the current resolv.conf. @param {string} host */
+async function nameServerDenies(host) {
+  try {
+    await new dns.promises.Resolver({ timeout: CONFIRM_MS, tries: 1 }).resolve4(host);
+    return false;
+  } catch (/** @type {any} */ error) {
+    return error.code === dns.NOTFOUND || error.code === dns.NODATA;
+  }
+}
 
 class Name {
   /** @type {dns.LookupAddress[]} */
@@ -48,13 +60,13 @@ class Name {
     const usable = new Promise((resolve) => { settle = resolve; });
     const timer = this.#addresses.length ? setTimeout(settle, beganMs < this.#slowUntilMs ? 0 : this.#patienceMs) : undefined;
     // A program's own cache in place of dns.lookup may answer at once.
-    dns.lookup(host, { ...options, all: true }, (error, addresses) => setImmediate(() => {
+    dns.lookup(host, { ...options, all: true }, (error, addresses) => setImmediate(async () => {
+      if (!error) this.#addresses = addresses;
+      else if (error.code === 'ENOTFOUND' && this.#addresses.length && await nameServerDenies(host)) this.#addresses = [];
       clearTimeout(timer);
       this.#usable = undefined;
       this.#error = error;
       this.#slowUntilMs = nowMs() - beganMs > this.#patienceMs ? nowMs() + STAYS_SLOW_MS : 0;
-      if (!error) this.#addresses = addresses;
-      else if (error.code === 'ENOTFOUND') this.#addresses = [];
       settle();
     }));
     return usable;

@@ -1,4 +1,4 @@
-// Slow and failing name servers. A stand-in for dns.lookup answers, so no query leaves the process.
+// Slow and failing name servers. Stand-ins for dns.lookup and the resolver answer, so no query leaves the process.
 'use strict';
 
 const assert = require('node:assert/strict');
@@ -22,6 +22,8 @@ async function setUp(test, requestHandler) {
 
 it('the last address serves while the name server is silent or fails, but not after the name is gone', async (test) => {
   const { asked, db } = await setUp(test);
+  let verdict;
+  test.mock.method(dns.promises.Resolver.prototype, 'resolve4', () => Promise.reject(Object.assign(new Error(verdict), { code: verdict })));
   const answer = async (code) => {
     await eventually(() => asked.length);
     asked.pop()(code && Object.assign(new Error(code), { code }), HERE);
@@ -29,6 +31,9 @@ it('the last address serves while the name server is silent or fails, but not af
   };
   await Promise.all([db.get(get('a')), answer()]);
   await Promise.all([db.get(get('a')), answer('EAI_AGAIN')]);
+  // A later source in nsswitch.conf denies the name.
+  for (verdict of [dns.TIMEOUT, dns.CONNREFUSED, dns.SERVFAIL]) await Promise.all([db.get(get('a')), answer('ENOTFOUND')]);
+  verdict = dns.NOTFOUND;
   await db.get(get('a'));
   await db.get(get('a'));
   assert.equal(asked.length, 1);

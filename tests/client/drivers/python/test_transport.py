@@ -205,6 +205,7 @@ class Connections(DriverTest):
 
         real, answers = socket.getaddrinfo, threading.Event()
         self.enterContext(mock.patch("socket.getaddrinfo", look_up))
+        self.enterContext(mock.patch("fastpath_driver._names._name_server_denies", return_value=True))  # No query leaves the process.
         db = fast(types.SimpleNamespace(url=self.server.url.replace("127.0.0.1", "gateway.test"), key=self.server.key))
         answers.set()
         for failure in (None, socket.EAI_AGAIN):
