@@ -108,6 +108,7 @@ it('a connection is not used again after its last answer or stray bytes', () => 
 // Returns each try's text, or null if it failed.
 function readBundle(count, bytes) {
   const tries = times(count, () => ({
+    answerBegan() {},
     answer({ text }) { if (!this.ended) Object.assign(this, { ended: true, text }); },
     fail() { this.answer({ text: null }); },
   }));
