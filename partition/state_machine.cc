@@ -126,8 +126,8 @@ class Machine final : public StateMachine {
     return state_.transactions.FindToken(token, 0);
   }
   bool IsNew(const api::Session& session) const override {
-    const SessionTable::Verdict verdict =
-        state_.sessions.Judge(session, state_.applied.stamp, version());
+    const SessionTable::Verdict verdict = state_.sessions.Judge(
+        session, state_.applied.stamp, version(), state_.catalog.ShareAt(version()));
     return verdict == SessionTable::Verdict::kExecute || verdict == SessionTable::Verdict::kFull ||
            verdict == SessionTable::Verdict::kNoRoomForItems;
   }

@@ -417,6 +417,8 @@ void Group::LearnCommitted(Index index, Term term) {
   impl_->MarkDirty();
 }
 
+void Group::SetLimits(const Options& limits) { impl_->raft.SetLimits(limits); }
+
 void Group::SnapshotBegun(ReplicaId to, Index index) { impl_->raft.SnapshotBegun(to, index); }
 
 void Group::SnapshotSent(ReplicaId to, Index index, bool ok) {

@@ -58,7 +58,8 @@ class Group {
   void Read(uint64_t id);
   absl::Status TransferLeadership(ReplicaId target);
   void Campaign();
-  void Wake(bool leader_gone);  // See Raft::Wake.
+  void Wake(bool leader_gone);            // See Raft::Wake.
+  void SetLimits(const Options& limits);  // See Raft::SetLimits.
   void LearnCommitted(Index index, Term term);
   void SnapshotBegun(ReplicaId to, Index index);
   void SnapshotSent(ReplicaId to, Index index, bool ok);

@@ -24,6 +24,7 @@ class Log {
   // applied and not in memory.
   Log(SnapshotMeta start, const std::vector<StoredRun>& stored, std::vector<Entry> entries,
       size_t memory_limit_bytes);
+  void set_memory_limit_bytes(size_t bytes) { memory_limit_bytes_ = bytes; }
 
   Index start_index() const { return start_index_; }  // The log is compacted through here.
   Index first_index() const { return start_index_ + 1; }

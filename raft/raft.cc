@@ -395,6 +395,16 @@ void Raft::Wake(Micros now, bool leader_gone) {
   impl_->Advance(now);
   if (impl_->quiet_) impl_->Wake(leader_gone);
 }
+void Raft::SetLimits(const Options& limits) {
+  FASTPATH_CHECK(limits.inflight_limit > 0, "raft: limits");
+  Options& own = impl_->options;
+  own.inflight_limit = limits.inflight_limit;
+  own.inflight_limit_bytes = limits.inflight_limit_bytes;
+  own.uncommitted_limit_bytes = limits.uncommitted_limit_bytes;
+  own.read_limit = limits.read_limit;
+  own.catchup_floor_bytes = limits.catchup_floor_bytes;
+  impl_->log_.set_memory_limit_bytes(limits.memory_limit_bytes);
+}
 void Raft::Postpone(Micros now) {
   impl_->Advance(now);
   impl_->ResetElectionTimer();

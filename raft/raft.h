@@ -189,6 +189,9 @@ class Raft {
   // `leader_gone`: it was the leader's node, so an election is due soon, at a
   // random time. Does nothing if the replica is awake.
   void Wake(Micros now, bool leader_gone);
+  // Takes over inflight_limit, inflight_limit_bytes, uncommitted_limit_bytes, memory_limit_bytes,
+  // read_limit and catchup_floor_bytes. Work beyond a lowered limit goes on.
+  void SetLimits(const Options& limits);
   // Restarts the election timer. The owner calls it instead of Tick() while it installs a snapshot.
   void Postpone(Micros now);
   // The owner knows that this entry is committed, since another replica has applied it. Does

@@ -152,8 +152,8 @@ struct Raft::Impl {
   void RebuildFollowers();
   void AfterCommit();  // Continues a change of members.
 
-  const Options options;
-  Micros now_;  // The latest time that an event has brought. It never falls.
+  Options options;  // Only Raft::SetLimits changes them.
+  Micros now_;      // The latest time that an event has brought. It never falls.
   uint64_t random_;
   const Index owed_index_;  // See InitialState.
   const Term owed_term_;

@@ -106,7 +106,9 @@ bool IndexFill::CoversWrites(raft::GroupId group, storage::SpaceId space) const 
     if (ending != ending_.end() && ending->second.contains(index.space())) return false;
   }
   const partition::Outbox::Backlog backlog = replica->machine()->outbox().BacklogOf(space);
-  return backlog.changes < kUnawaitedLimit && backlog.bytes < kUnawaitedLimitBytes;
+  const KeyShare share = replica->key_share();
+  return backlog.changes < share.Scale(kUnawaitedLimit) &&
+         backlog.bytes < share.Scale(kUnawaitedLimitBytes);
 }
 
 void IndexFill::Changed(raft::GroupId group) {

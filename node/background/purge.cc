@@ -92,6 +92,12 @@ std::function<std::string(std::string_view)> SkipTo(std::vector<storage::Bucket>
 }  // namespace
 
 struct Purge::Job {
+  struct Answers {
+    size_t awaited = 0;
+    uint64_t purged = 0;
+    bool refused = false;
+  };
+
   Job(raft::GroupId group, uint64_t id, const storage::BucketRange& buckets,
       ExpiryNames::Budget* budget)
       : group(group),
@@ -104,7 +110,9 @@ struct Purge::Job {
   std::string EndKey() const { return StartOfBucketAfter(buckets.last); }
   std::string StartKey() const { return storage::TtlKey(buckets.first, 0, {}); }
   uint64_t Earliest() const { return std::min(schedule.Earliest(), names.Earliest()); }
-  bool Full() const { return named.size() >= kCommandItems || command_bytes >= kCommandLimitBytes; }
+  bool Full() const {
+    return named.size() >= items_limit || command_bytes >= share.Scale(kCommandLimitBytes);
+  }
 
   const raft::GroupId group;
   const uint64_t id;  // Distinguishes it from a later job of the group.
@@ -128,10 +136,13 @@ struct Purge::Job {
   // Of the read under way: its last bucket, and the rows removed since it began.
   std::optional<storage::Bucket> look_last;
   absl::flat_hash_set<std::pair<uint64_t, std::string>> gone;
-  uint64_t now_s = 0;  // When the command was begun, by log time.
-  command::Command command;
+  uint64_t now_s = 0;                      // When the command was begun, by log time.
+  std::vector<command::Command> commands;  // They are proposed together.
+  Answers answers;
+  KeyShare share;
+  size_t items_limit = kCommandItems;
   size_t command_bytes = 0;
-  std::vector<ExpirySchedule::Expiry> named;  // In the command.
+  std::vector<ExpirySchedule::Expiry> named;  // In the commands.
 };
 
 Purge::Purge(const Environment& environment, Find find)
@@ -186,7 +197,8 @@ void Purge::Moved(raft::GroupId group, std::string_view data_key, uint64_t from_
   const partition::Stamp now = replica == nullptr ? 0 : replica->LogNow();
   // An expiry that is long past comes from a new TTL attribute, and is part of a backlog.
   if (from_s == 0 && to_s >= DueBound(now / kMicrosPerSecond)) {
-    earned_ = std::min(earned_ + 1, kEarnedLimit);
+    const auto command_items = static_cast<int64_t>(job.share.Scale(kCommandItems));
+    if (earned_ < std::max(kEarnedLimit, command_items)) ++earned_;
   }
   const bool soon = to_s <= now / kMicrosPerSecond + kAhead_s;
   if (!soon || !job.names.Add(to_s, data_key)) job.schedule.Note({BucketOf(data_key), to_s});
@@ -219,6 +231,16 @@ void Purge::Spend(int64_t cost) {
 bool Purge::MaySpend() {
   return budget_ > 0 &&
          (std::cmp_greater_equal(earned_, kCommandItems) || env_.background->Allows(kPurgeAccount));
+}
+
+// Beside users, a large group purges only about as many items as are paid for. That takes two
+// passes, so it may use the units of four: only work that waits for the budget makes its rate grow.
+size_t Purge::ItemsAtOnce(KeyShare share) const {
+  const size_t most = share.Scale(kCommandItems);
+  if (!env_.background->limited()) return most;
+  const int64_t units =
+      env_.background->rate() * 4 * kPass_us / static_cast<int64_t>(kMicrosPerSecond);
+  return std::clamp(static_cast<size_t>(earned_ + units / kPurgedRow), kCommandItems, most);
 }
 
 void Purge::Pass() {
@@ -279,8 +301,9 @@ void Purge::Begin(Job& job) {
   job.now_s = replica->LogNow() / kMicrosPerSecond;
   const bool due = job.Earliest() <= DueBound(job.now_s);
   if (!job.sweep && !due) return;
-  job.command.Clear();
-  job.command.mutable_purge();
+  job.commands.clear();
+  job.share = replica->key_share();
+  job.items_limit = ItemsAtOnce(job.share);
   job.command_bytes = 0;
   job.named.clear();
   job.paused.reset();
@@ -290,14 +313,14 @@ void Purge::Begin(Job& job) {
   if (job.sweeping) job.swept_from = *job.sweep;
   job.swept_pages = 0;
   job.busy = true;
-  budget_ -= static_cast<int64_t>(kCommandItems);  // Until the command's size is known.
+  budget_ -= static_cast<int64_t>(job.items_limit);  // Until the command's size is known.
   GoOn(job);
 }
 
 // Posted, so that other work runs before every page.
 void Purge::PostLook(Job& job, std::string from) {
   job.busy = true;
-  Spend(kPageCost);
+  Spend(kPageCost * static_cast<int64_t>(job.items_limit / kCommandItems));
   env_.executor->Post(
       lifetime_.Guard([this, group = job.group, id = job.id, from = std::move(from)] {
         if (Job* living = Living(group, id)) Look(*living, from);
@@ -307,7 +330,9 @@ void Purge::PostLook(Job& job, std::string from) {
 void Purge::Look(Job& job, std::string from) {
   ++env_.metrics->purge_pages;
   storage::ScanOptions options;
-  options.limit_rows = kPageRows;
+  // A bucket is always read from its start, so one page must be able to fill all commands.
+  options.limit_rows = kPageRows * job.items_limit / kCommandItems;
+  options.limit_bytes = job.share.Scale(options.limit_bytes);
   if (!job.sweeping) {
     job.next =
         static_cast<storage::Bucket>(storage::GetBig(std::string_view(from).substr(kBucketAt, 2)));
@@ -344,9 +369,10 @@ void Purge::Looked(Job& job, const storage::ScanResult& page) {
 }
 
 void Purge::Doom(Job& job, uint64_t expiry_s, std::string data_key) {
+  if (job.named.size() % kCommandItems == 0) job.commands.emplace_back();
   job.named.push_back({BucketOf(data_key), expiry_s});
   job.command_bytes += data_key.size();
-  command::Purge::Item* item = job.command.mutable_purge()->add_items();
+  command::Purge::Item* item = job.commands.back().mutable_purge()->add_items();
   item->set_expiry(expiry_s);
   item->set_key(std::move(data_key));
 }
@@ -406,13 +432,13 @@ void Purge::GoOn(Job& job) {
   std::optional<std::string> from;
   if (!job.Full() && job.sweeping) {
     if (job.swept_pages < kSweepPages) from = job.sweep;
-  } else if (!job.sweeping && !job.names.HaveDue(job.now_s, kCommandItems)) {
+  } else if (!job.sweeping && !job.names.HaveDue(job.now_s, job.items_limit)) {
     const auto due = job.schedule.NextDue(job.next, DueBound(job.now_s));
     if (due) from = storage::TtlKey(*due, 0, {});
   }
   if (!from) {
     TakeNamed(job);
-    budget_ += static_cast<int64_t>(kCommandItems);
+    budget_ += static_cast<int64_t>(job.items_limit);
     Spend(std::ssize(job.named));
     job.ready = !job.named.empty();
     job.busy = job.ready;
@@ -428,20 +454,32 @@ void Purge::Propose(Job& job) {
   job.ready = false;
   Replica* replica = find_(job.group);
   if (replica == nullptr) return;
-  ++env_.metrics->purge_commands;
-  replica->Propose(&job.command, lifetime_.Guard([this, group = job.group,
-                                                  id = job.id](const Proposed& proposed) {
-    Job* living = Living(group, id);
-    if (living == nullptr) return;
-    env_.failing->NoteProposal(kPurgeAccount, group, proposed.code, proposed.message);
-    if (proposed.code != api::OK) return Retry(*living, kRefusedPause_us);
-    living->busy = false;
+  std::vector<command::Command> commands = std::exchange(job.commands, {});
+  job.answers = {.awaited = commands.size()};
+  for (command::Command& each : commands) {
+    ++env_.metrics->purge_commands;
+    replica->Propose(
+        &each, lifetime_.Guard([this, group = job.group, id = job.id](const Proposed& proposed) {
+          if (Job* living = Living(group, id)) Answered(*living, proposed);
+        }));
+  }
+}
+
+void Purge::Answered(Job& job, const Proposed& proposed) {
+  env_.failing->NoteProposal(kPurgeAccount, job.group, proposed.code, proposed.message);
+  if (proposed.code == api::OK) {
     env_.metrics->purged_items += proposed.outcome->purged();
-    if (proposed.outcome->purged() == living->named.size()) return;
-    for (const ExpirySchedule::Expiry& expiry : living->named) {
-      living->schedule.Note({expiry.bucket, living->now_s + kSurvivorPause_s});
-    }
-  }));
+    job.answers.purged += proposed.outcome->purged();
+  } else {
+    job.answers.refused = true;
+  }
+  if (--job.answers.awaited > 0) return;
+  if (job.answers.refused) return Retry(job, kRefusedPause_us);
+  job.busy = false;
+  if (job.answers.purged == job.named.size()) return;
+  for (const ExpirySchedule::Expiry& expiry : job.named) {
+    job.schedule.Note({expiry.bucket, job.now_s + kSurvivorPause_s});
+  }
 }
 
 void Purge::Retry(Job& job, Micros pause) {

@@ -7,8 +7,8 @@
 // from writes applied here and from reads of the TTL index. For all other items each group has a
 // schedule of the next expiry per bucket (expiry_schedule.h), and only due buckets are read, in
 // short pages. A group with nothing to expire costs nothing: one timer is set to the earliest
-// expiry of all. Each group has one small command under way. The node's background budget keeps
-// purging out of the users' way.
+// expiry of all. A group has one small command under way for each sixteenth of the keys. The
+// node's background budget keeps purging out of the users' way.
 //
 // After a table is dropped, the leader reads the whole index once for its rows, in turns with due
 // items. If leadership changes meanwhile, the remaining rows are removed when they expire.
@@ -29,10 +29,12 @@
 #include "node/environment/environment.h"
 #include "node/environment/lifetime.h"
 #include "partition/command.pb.h"
+#include "partition/protocol/key_share.h"
 
 namespace fastpath::node {
 
 class Replica;
+struct Proposed;
 
 class Purge {
  public:
@@ -55,6 +57,7 @@ class Purge {
   void Rearm();
   void Spend(int64_t cost);
   bool MaySpend();
+  size_t ItemsAtOnce(KeyShare share) const;
 
   void Begin(Job& job);  // If anything is due.
   void PostLook(Job& job, std::string from);
@@ -66,6 +69,7 @@ class Purge {
   void Doom(Job& job, uint64_t expiry_s, std::string data_key);
   void GoOn(Job& job);
   void Propose(Job& job);
+  void Answered(Job& job, const Proposed& proposed);
   void Retry(Job& job, Micros pause);
 
   const Environment env_;

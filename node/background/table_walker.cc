@@ -23,6 +23,7 @@ struct TableWalker::Job {
 
   bool busy = false;  // A read or a command is under way, or the walk has ended.
   Micros begun = 0;   // When it last became busy.
+  size_t pages = 1;   // So many are joined in its latest read.
   Micros not_before = 0;
   std::string after;  // Where `rest` begins once the command is applied.
   command::Command command;
@@ -64,16 +65,16 @@ void TableWalker::Wake() {
 
 // At the budget's floor only one page is under way, and more as the rate grows. So the walks slow
 // down further when the disk or the processor does, and build no queues.
-bool TableWalker::MayRead() {
+size_t TableWalker::AllowedPages() {
   BackgroundBudget& budget = *env_.background;
-  if (pages_left_ == 0) return false;
-  if (!budget.limited()) return true;
+  if (pages_left_ == 0 || !budget.limited()) return pages_left_;
   const Micros now = env_.clock->Monotonic();
-  // A group that is stuck does not hold up the others.
-  const int64_t under_way = std::ranges::count_if(jobs_, [now](const auto& job) {
-    return job.second->busy && now < job.second->begun + kStuck_us;
-  });
-  return under_way < budget.rate() / BackgroundBudget::kFloor && budget.Allows(account_);
+  auto room = static_cast<size_t>(budget.rate() / BackgroundBudget::kFloor);
+  for (const auto& [group, job] : jobs_) {
+    // A group that is stuck does not hold up the others.
+    if (job->busy && now < job->begun + kStuck_us) room -= std::min(room, job->pages);
+  }
+  return room > 0 && budget.Allows(account_) ? std::min(room, pages_left_) : 0;
 }
 
 void TableWalker::Pass() {
@@ -83,16 +84,20 @@ void TableWalker::Pass() {
     next_group_ = group;
     Job& job = *jobs_.at(group);
     if (job.busy || now < job.not_before) continue;
-    if (!MayRead()) break;
-    PostRead(job);
+    const size_t allowed = AllowedPages();
+    if (allowed == 0) break;
+    PostRead(job, allowed);
   }
   Wake();
 }
 
 // Posted, so that other work runs before every page.
-void TableWalker::PostRead(Job& job) {
-  --pages_left_;
-  env_.background->Charge(account_, kPageRows);
+void TableWalker::PostRead(Job& job, size_t allowed_pages) {
+  const Replica* replica = find_(job.group);
+  const KeyShare share = replica == nullptr ? KeyShare() : replica->key_share();
+  job.pages = std::min(allowed_pages, (share.Scale(kPageRows) + kPageRows - 1) / kPageRows);
+  pages_left_ -= job.pages;
+  env_.background->Charge(account_, static_cast<int64_t>(job.pages * kPageRows));
   job.busy = true;
   job.begun = env_.clock->Monotonic();
   env_.executor->Post(lifetime_.Guard([this, group = job.group, id = job.id] {
@@ -102,8 +107,8 @@ void TableWalker::PostRead(Job& job) {
 
 void TableWalker::Read(Job& job) {
   storage::ScanOptions options;
-  options.limit_rows = kPageRows;
-  options.limit_bytes = kPageLimitBytes;
+  options.limit_rows = job.pages * kPageRows;
+  options.limit_bytes = job.pages * kPageLimitBytes;
   env_.engine->Scan(job.rest, options,
                     lifetime_.Guard([this, group = job.group,
                                      id = job.id](absl::StatusOr<storage::ScanResult> page) {
@@ -124,14 +129,15 @@ void TableWalker::TakePage(Job& job, const storage::ScanResult& page) {
   env_.background->Charge(account_, work_units::OfReadBytes(bytes));
   job.rest.begin = job.after;
   job.busy = false;
-  if (page.more && MayRead()) PostRead(job);  // At the end of its rows, a walk waits for something.
+  if (!page.more) return;  // At the end of its rows, a walk waits for something.
+  if (const size_t allowed = AllowedPages(); allowed > 0) PostRead(job, allowed);
 }
 
 void TableWalker::Propose(Job& job) {
   Replica* replica = find_(job.group);
   if (replica == nullptr) return Retry(job);
   // Every command counts as a full page, since pages of large items have few rows.
-  env_.background->Charge(account_, kPageRows * kWalkedRow);
+  env_.background->Charge(account_, static_cast<int64_t>(job.pages * kPageRows) * kWalkedRow);
   job.walk->Proposing();
   replica->Propose(&job.command, lifetime_.Guard([this, group = job.group,
                                                   id = job.id](const Proposed& proposed) {

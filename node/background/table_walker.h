@@ -2,9 +2,9 @@
 // every row of a table. It reads short pages, lets a Walk turn each page into a command, and
 // proposes that command. After a failed read or proposal it reads the same page again.
 //
-// A group has one walk at a time, with one command under way. The node's background budget
-// paces the pages. A new leader starts at the first row, unless
-// the commands record how far the walk is.
+// A group has one walk at a time, with one command under way. A large group joins several pages
+// into one. The node's background budget paces the pages. A new leader starts at the first row,
+// unless the commands record how far the walk is.
 //
 // Threads: the shard's executor. The environment outlives it.
 #pragma once
@@ -60,9 +60,9 @@ class TableWalker {
 
   Job* Living(raft::GroupId group, uint64_t id);
   void Wake();
-  bool MayRead();
+  size_t AllowedPages();
   void Pass();
-  void PostRead(Job& job);
+  void PostRead(Job& job, size_t allowed_pages);
   void Read(Job& job);
   void TakePage(Job& job, const storage::ScanResult& page);
   void Propose(Job& job);

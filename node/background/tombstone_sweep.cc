@@ -90,12 +90,13 @@ struct SweptTable {
 
   // A walk reads every clock row, so it waits for as many changes, or else for a time that grows
   // with the rows. An idle table is not walked again.
-  bool Due(uint64_t journal_now, partition::Stamp floor, Micros now) const {
+  bool Due(uint64_t journal_now, partition::Stamp floor, Micros now, KeyShare share) const {
     if (now - ended_at < kTombstonePause_us) return false;
     if (!counted || journal_now < journal_end) return true;
     const uint64_t work = journal_now - journal_end + (floor >= count.oldest ? count.kept : 0);
-    return work > 0 && (work >= count.rows || now - ended_at >= static_cast<Micros>(count.rows) *
-                                                                    kTombstonePausePerRow_us);
+    return work > 0 &&
+           (work >= count.rows || (now - ended_at) * share.Scale(Micros{1}) >=
+                                      static_cast<Micros>(count.rows) * kTombstonePausePerRow_us);
   }
 };
 
@@ -172,7 +173,7 @@ void TombstoneSweep::Advance(raft::GroupId group, LedTables& led) {
     if (found == led.tables.end()) continue;
     SweptTable& swept = found->second;
     const uint64_t end = partition::TallyOf(machine.tallies(), table.journal().space()).last();
-    if (!swept.Due(end, machine.links(table.space()).floor(), now)) continue;
+    if (!swept.Due(end, machine.links(table.space()).floor(), now, replica->key_share())) continue;
     if (next != nullptr && next->ended_at <= swept.ended_at) continue;
     next = &swept;
     next_end = end;

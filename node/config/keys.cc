@@ -500,8 +500,7 @@ std::vector<ConfigKey> RaftSectionKeys(NodeOptions& node) {
        .scope = kNode,
        .field = &node.limits.catchup_total_bytes,
        .range = {kKeyMiB, kKeyMaximum},
-       .help =
-           "log that all groups keep for members that lack it; past it each keeps an equal share"},
+       .help = "log that all groups keep for members that lack it; past it each keeps its share"},
       {.name = "raft.snapshot_window",
        .scope = kNode,
        .field = &node.limits.snapshot_window,

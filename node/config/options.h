@@ -46,12 +46,15 @@ struct Limits {
   // The most that the engine's flushes and compactions write before they free anything.
   uint64_t rewrite_bytes = uint64_t{2} << 30;
   // Log that is kept for members that are behind. The first limit is per group, for a member that
-  // does not answer. The second is for all groups; past it each group keeps an equal share. A
+  // does not answer. The second is for all groups; past it each group keeps its share. A
   // member that needs more gets a snapshot.
   size_t catchup_limit_bytes = 64u << 20;
   size_t catchup_total_bytes = size_t{4} << 30;
   // Stream records of all replicas here. Past it the longest streams lose their oldest records.
   size_t stream_bytes = size_t{4} << 30;
+  // A group's limits outside apply grow with its share of the keys. Tests turn that off, to reach
+  // the limits with little data.
+  bool follow_key_share = true;
 };
 
 struct BalanceOptions {

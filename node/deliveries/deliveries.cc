@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/cluster/traffic.h"
+#include "partition/protocol/key_share.h"
 #include "partition/state/group_state.h"
 
 namespace fastpath::node {
@@ -16,7 +17,7 @@ constexpr Micros kDeliveryTry_us = 1'000'000;
 constexpr Micros kDeliveryPause_us = 20'000;
 // So many changes get their receipts at once. Fewer wait for the next tick.
 constexpr size_t kReceiptBatch = 256;
-// Half the backlog at which fills and purges pause (replica/replica_outbox.cc).
+// Half the least backlog at which fills and purges pause (replica/replica_outbox.cc).
 constexpr size_t kGatheredLimit = 512;
 constexpr size_t kGatheredLimitBytes = 2u << 20;
 constexpr Micros kMeasureOutboxes_us = 1'000'000;
@@ -143,7 +144,11 @@ void Deliveries::Send(const GroupRange& to) {
   deliver.mutable_to()->set_last(to.last);
   std::deque<SourceName>& sources = destinations_.at(to).sources;
   std::vector<Packed> packed;
-  for (DeliverySource::Room room = kDeliveryRoom; !sources.empty() && !room.used_up();) {
+  // The bytes do not grow with the group, since one try must carry them over a slow network.
+  DeliverySource::Room room = kDeliveryRoom;
+  if (env_.options->limits.follow_key_share)
+    room.changes = KeyShare(to.first, to.last).Scale(room.changes);
+  while (!sources.empty() && !room.used_up()) {
     const SourceName name = sources.front();
     sources.pop_front();
     const Source* source = Find(name);

@@ -106,7 +106,7 @@ bool Backups::HoldsBack(const command::Command& command, ProposedDone& done) {
   if (command.has_pin() && command.pin().name() == held_for_) return false;
   waiting_bytes_ += command.ByteSizeLong() + sizeof(command);
   waiting_.emplace_back(command, std::move(done));
-  if (waiting_bytes_ > kHeldLimitBytes) Release();
+  if (waiting_bytes_ > replica_.key_share().Scale(kHeldLimitBytes)) Release();
   return true;
 }
 

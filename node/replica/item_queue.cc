@@ -112,8 +112,8 @@ void ItemQueue::Enter(Request request, Go go) {
       ready.emplace_back(std::move(earlier.go), Turn::kRepeated);
     }
   }
-  const bool full = waiters_.size() >= kWaitersLimit ||
-                    waiting_bytes_ + waiter.request.bytes > kWaitersLimitBytes;
+  const bool full = waiters_.size() >= waiters_limit() ||
+                    waiting_bytes_ + waiter.request.bytes > share_.Scale(kWaitersLimitBytes);
   const bool takes_room = waiter.request.use == Use::kRead;
   if (MayGo(waiter) && !(full && takes_room)) {
     Grant(std::move(waiter), ready);
@@ -210,7 +210,7 @@ void ItemQueue::Unclaim(std::vector<std::string> items, bool applied, size_t che
 }
 
 void ItemQueue::Reserve(Request request) {
-  if (waiters_.size() >= kWaitersLimit / 2 || waiters_.contains(request.rank.id)) return;
+  if (waiters_.size() >= waiters_limit() / 2 || waiters_.contains(request.rank.id)) return;
   Join({.request = std::move(request), .stage = kReserved});
 }
 

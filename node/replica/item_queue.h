@@ -20,6 +20,7 @@
 #include "absl/functional/any_invocable.h"
 #include "node/environment/lifetime.h"
 #include "node/environment/metrics.h"
+#include "partition/protocol/key_share.h"
 #include "partition/txn/locks.h"
 #include "raft/ports.h"
 #include "raft/types.h"
@@ -75,6 +76,7 @@ class ItemQueue {
   };
   ItemQueue(Clock* clock, Executor* executor, Metrics* metrics, Hooks hooks)
       : clock_(clock), executor_(executor), metrics_(metrics), hooks_(std::move(hooks)) {}
+  void set_share(KeyShare share) { share_ = share; }  // It scales both limits.
 
   // These are about the queue alone, not about applied locks.
   bool idle() const { return claims_.empty() && lines_.empty(); }
@@ -83,6 +85,7 @@ class ItemQueue {
   }
   bool IsBeingRead(const std::string& item) const;  // A transact-get has its turn.
   size_t waiting() const { return waiters_.size(); }
+  size_t waiters_limit() const { return share_.Scale(kWaitersLimit); }
   bool crowded() const;  // A step has lately waited for its locks.
 
   // `go` runs once, maybe inline. A kRead's turn comes when all earlier proposals are applied.
@@ -159,6 +162,7 @@ class ItemQueue {
   Metrics* const metrics_;
   const Hooks hooks_;
   Waiters waiters_;  // By id.
+  KeyShare share_;
   size_t waiting_bytes_ = 0;
   std::map<std::string, Line> lines_;  // Only of items that have waiters.
   std::set<std::string> touched_;      // Lines to advance.

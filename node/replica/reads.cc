@@ -138,7 +138,7 @@ void Reads::StrongRead(ReadPtr read) {
   }
   const auto point = replica_.raft().LeaseRead(env_.clock->Monotonic());
   if (point && replica_.raft_group().applied() >= *point) return ReadState(std::move(read), true);
-  if (index_reads_.size() + lease_reads_.size() >= kWaitingReadsLimit) {
+  if (index_reads_.size() + lease_reads_.size() >= replica_.key_share().Scale(kWaitingReadsLimit)) {
     return replica_.Refuse(api::OVERLOADED, "too many reads wait", read->done);
   }
   if (point) {
@@ -265,7 +265,8 @@ void Reads::EventualRead(ReadPtr read) {
   if (replica_.serving() && replica_.LogNow() >= read->min_stamp) ProposeTime();
   // A follower sends it to the leader. If that lacks the stamp too, it was lost by a recovery.
   if (env_.clock->Monotonic() >= read->until) return StrongRead(std::move(read));
-  if (stamp_reads_.size() >= kWaitingReadsLimit) return replica_.NotLeader(read->done);
+  if (stamp_reads_.size() >= replica_.key_share().Scale(kWaitingReadsLimit))
+    return replica_.NotLeader(read->done);
   stamp_reads_.push_back(std::move(read));
   std::push_heap(stamp_reads_.begin(), stamp_reads_.end(), kWaitsLonger);
   replica_.raft_group().ApplyGathered();

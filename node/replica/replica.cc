@@ -25,6 +25,21 @@ raft::Options RaftOptions(const Environment& env, const Replica::Start& start) {
   return options;
 }
 
+// A limit in bytes grows only as far as the node's own limits leave room for it.
+raft::Options ScaledRaftLimits(const NodeOptions& given, KeyShare share) {
+  const auto raise_limit = [share](size_t& limit, size_t room) {
+    limit = std::clamp(room, limit, share.Scale(limit));
+  };
+  raft::Options options = given.raft;
+  options.inflight_limit = share.Scale(options.inflight_limit);
+  options.read_limit = share.Scale(options.read_limit);
+  options.memory_limit_bytes = share.Scale(options.memory_limit_bytes);
+  raise_limit(options.inflight_limit_bytes, given.limits.peer_buffer_bytes / 2);
+  raise_limit(options.uncommitted_limit_bytes, given.limits.request_bytes);
+  raise_limit(options.catchup_floor_bytes, given.limits.catchup_limit_bytes / 8);
+  return options;
+}
+
 }  // namespace
 
 Replica::Replica(const Environment& environment, Start start, Hooks hooks)
@@ -37,7 +52,9 @@ Replica::Replica(const Environment& environment, Start start, Hooks hooks)
              {env_.clock, env_.log, this, env_.transport}, GroupHooks()),
       membership_(
           &group_, env_.clock, [this] { return machine_->descriptor().epoch(); },
-          [this] { return StepAside(Heir::kNoWorse); }) {}
+          [this] { return StepAside(Heir::kNoWorse); }) {
+  if (machine_ != nullptr) FitLimitsToShare();
+}
 
 Replica::~Replica() {
   if (slot_ != nullptr) slot_->replica = nullptr;
@@ -203,8 +220,19 @@ size_t Replica::AdmitToChunk(absl::Span<const raft::Entry> entries) {
   return admitted;
 }
 
+// These limits affect no outcome of apply, so they do not wait for the group's command version.
+void Replica::FitLimitsToShare() {
+  const storage::BucketRange buckets = machine_->buckets();
+  if (buckets.empty || !env_.options->limits.follow_key_share) return;
+  const KeyShare share(buckets.first, buckets.last);
+  if (std::exchange(key_share_, share) == share) return;
+  group_.SetLimits(ScaledRaftLimits(*env_.options, share));
+  queue_.set_share(share);
+}
+
 void Replica::AfterApply() {
   if (stopped()) return;  // While the apply was under way.
+  FitLimitsToShare();
   const storage::AppliedRow& applied = machine_->applied();
   clock_.ObserveApplied();
   if (applied.index >= shift_index_ || !serving_) shift_index_ = 0;
@@ -280,6 +308,7 @@ void Replica::Replace(const raft::SnapshotMeta& meta, Footprint rows,
       return done(machine.status());
     }
     machine_ = *std::move(machine);
+    FitLimitsToShare();
     replacing_ = false;
     arriving_ = {};
     clock_.ObserveApplied();

@@ -33,6 +33,7 @@
 #include "node/replica/reads.h"
 #include "node/replica/stream_waits.h"
 #include "partition/auth/session_owner.h"
+#include "partition/protocol/key_share.h"
 #include "partition/state_machine.h"
 #include "raft/group.h"
 
@@ -273,6 +274,7 @@ class Replica final : public raft::StateMachine {
   raft::Group& raft_group() { return group_; }
   partition::StateMachine* machine() { return machine_.get(); }  // Null: uninitialised.
   const partition::StateMachine* machine() const { return machine_.get(); }
+  KeyShare key_share() const { return key_share_; }  // It scales the limits outside apply.
   raft::NodeId leader_node() const { return group_.raft().leader_node(); }
   // As applied, with leader hint. Requires machine().
   api::GroupDescriptor Descriptor() const;
@@ -311,6 +313,7 @@ class Replica final : public raft::StateMachine {
   void RoleChanged();
   size_t AdmitToChunk(absl::Span<const raft::Entry> entries);
   void AfterApply();
+  void FitLimitsToShare();
   void CheckRemoved();
   void ConfigurationChanged();
   void Failed(absl::Status why);
@@ -401,6 +404,7 @@ class Replica final : public raft::StateMachine {
   Hooks hooks_;
   std::unique_ptr<partition::StateMachine> machine_;
   std::shared_ptr<Slot> slot_;
+  KeyShare key_share_;
   absl::Status failure_;
   raft::Index stopped_before_ = 0;  // A poisoned entry.
   bool replacing_ = false;

@@ -81,7 +81,8 @@ void Replica::PollStream(const api::ReadStreamRequest& request, Micros until, bo
       SetCovered(buckets, reply);
       return Reply(reply, done);
     }
-    if (stream_waits_.full()) return Refuse(api::OVERLOADED, "too many readers wait", done);
+    if (stream_waits_.full(key_share_))
+      return Refuse(api::OVERLOADED, "too many readers wait", done);
     again.set_space(page.space());
     again.set_from(api::ReadStreamRequest::AFTER);
     again.set_after(page.after());

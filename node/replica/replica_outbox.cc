@@ -32,16 +32,18 @@ storage::SpaceId FirstWrittenTable(const command::Command& command, const Full& 
 }
 
 // Only the tables of the command count, so that a dead index holds up no other table's work.
-bool MustPause(const command::Command& background, const partition::Outbox& outbox) {
+bool MustPause(const command::Command& background, const partition::Outbox& outbox,
+               KeyShare share) {
   const auto is_long = [&](storage::SpaceId table) {
     const partition::Outbox::Backlog backlog = outbox.BacklogOf(table);
-    return backlog.changes >= kBackgroundOutboxLimit ||
-           backlog.bytes >= kBackgroundOutboxLimitBytes;
+    return backlog.changes >= share.Scale(kBackgroundOutboxLimit) ||
+           backlog.bytes >= share.Scale(kBackgroundOutboxLimitBytes);
   };
   if (background.has_merge()) {
     // A link must not starve behind clients' writes, nor fill the outbox until those are refused.
     const partition::Outbox::Backlog backlog = outbox.BacklogOf(background.merge().space());
-    return backlog.changes >= kTableOutboxLimit / 2 || backlog.bytes >= kTableOutboxLimitBytes / 2;
+    return backlog.changes >= share.Scale(kTableOutboxLimit) / 2 ||
+           backlog.bytes >= share.Scale(kTableOutboxLimitBytes) / 2;
   }
   if (background.has_retime()) return is_long(background.retime().space());
   if (background.has_fill_index()) return is_long(background.fill_index().space());
@@ -58,13 +60,14 @@ std::optional<Proposed> Replica::RefusalForOutbox(const command::Command& comman
   if (outbox.empty()) return std::nullopt;
   if (command.has_purge() || command.has_retime() || command.has_fill_index() ||
       !command.merge().states().empty()) {
-    if (!MustPause(command, outbox)) return std::nullopt;
+    if (!MustPause(command, outbox, key_share_)) return std::nullopt;
     return Proposed{.code = api::OVERLOADED, .message = "earlier index rows are under way"};
   }
   const bool node_full = env_.metrics->index_outbox_bytes >= kNodeOutboxLimitBytes;
   const storage::SpaceId space = FirstWrittenTable(command, [&](storage::SpaceId table) {
     const partition::Outbox::Backlog backlog = outbox.BacklogOf(table);
-    return backlog.changes >= kTableOutboxLimit || backlog.bytes >= kTableOutboxLimitBytes ||
+    return backlog.changes >= key_share_.Scale(kTableOutboxLimit) ||
+           backlog.bytes >= key_share_.Scale(kTableOutboxLimitBytes) ||
            (node_full && backlog.changes > 0);
   });
   const api::Table* table = machine_->state().catalog.FindSpace(space);

@@ -63,7 +63,7 @@ class StatesRead {
     self->request_.mutable_follow()->set_after(page.after());
     const Micros until = self->until_;
     const uint64_t last = partition::TallyOf(replica.machine()->tallies(), page.journal()).last();
-    if (!skipped && last == page.last() && replica.stream_waits_.full()) {
+    if (!skipped && last == page.last() && replica.stream_waits_.full(replica.key_share())) {
       return replica.Refuse(api::OVERLOADED, "too many readers wait", self->done_);
     }
     auto again =

@@ -77,7 +77,7 @@ bool Replica::WaitsForItem(const api::WriteRequest& request, const auth::Session
   if (items.empty() || (!queue_.Knows(items[0]) && state.locks.Find(items[0]) == nullptr)) {
     return false;
   }
-  if (queue_.waiting() >= ItemQueue::kWaitersLimit) {
+  if (queue_.waiting() >= queue_.waiters_limit()) {
     ++env_.metrics->item_waits_missed;
     Refuse(api::CONFLICT, "a transaction holds the item, and too many writes wait", done);
     return true;

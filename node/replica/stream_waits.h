@@ -7,6 +7,7 @@
 #include <map>
 
 #include "partition/changes/tally.h"
+#include "partition/protocol/key_share.h"
 #include "raft/ports.h"
 
 namespace fastpath::node {
@@ -19,7 +20,7 @@ class StreamWaits {
   StreamWaits& operator=(const StreamWaits&) = delete;
 
   bool empty() const { return size_ == 0; }
-  bool full() const { return size_ >= kLimit; }
+  bool full(KeyShare share) const { return size_ >= share.Scale(kLimit); }
   // `wake` runs once the stream's newest record is not `last` any more, or at `until`.
   void Add(storage::SpaceId space, uint64_t last, Micros until, Task wake);
   void Applied(const partition::Tallies& tallies);

@@ -288,12 +288,15 @@ void Shard::GoOnTicking(Slice slice) {
 void Shard::WatchLog(Micros now) {
   if (now < next_log_check_) return;
   next_log_check_ = now + kLogCheck_us;
+  extra_log_parts_ = 0;
+  for (const auto& [group, replica] : replicas_)
+    extra_log_parts_ += replica->key_share().Scale(size_t{1}) - 1;
   FlushEngineIfLogIsLong();
   // The engine reports only groups that were written to, and nothing while it is full. But a group
   // also needs less log when a member has caught up or left, or when the limits fall.
   if (env_.disk_full() || now >= next_cut_) {
     next_cut_ = now + kCutEvery_us;
-    for (const auto& [group, replica] : replicas_) replica->Persisted(0, ForLaggards());
+    for (const auto& [group, replica] : replicas_) replica->Persisted(0, ForLaggards(*replica));
   }
   // The log's spare files may be the space that a flush waits for.
   if (env_.engine->full()) env_.log->Shrink();
@@ -349,19 +352,21 @@ void Shard::CampaignAlone() {
 
 void Shard::Persisted(raft::GroupId group, raft::Index index) {
   persisted_at_bytes_ = env_.log->written_bytes();
-  if (Replica* replica = Find(group)) replica->Persisted(index, ForLaggards());
+  if (Replica* replica = Find(group)) replica->Persisted(index, ForLaggards(*replica));
 }
 
 // A member that answers may use the whole limit: under constant writes a snapshot is sent in vain
 // if the log does not reach back to it.
-raft::CatchupLimits Shard::ForLaggards() const {
+raft::CatchupLimits Shard::ForLaggards(const Replica& replica) const {
   const Limits& limits = env_.options->limits;
   const bool crowded = env_.log->live_bytes() > limits.catchup_total_bytes;
-  const size_t most = limits.catchup_total_bytes / (crowded ? replicas_.size() : 1);
-  // A cluster's only data group has the writes of the usual sixteen.
-  const bool only = env_.options->split.manual && replicas_.size() == 2 &&
-                    limits.catchup_limit_bytes == Limits().catchup_limit_bytes;
-  const size_t few = std::min(limits.catchup_limit_bytes * (only ? 16 : 1), most);
+  const KeyShare share = replica.key_share();
+  const size_t part = limits.catchup_total_bytes / (replicas_.size() + extra_log_parts_);
+  const size_t most = crowded ? part * share.Scale(size_t{1}) : limits.catchup_total_bytes;
+  // A limit that the operator has chosen holds for a group of any size.
+  const size_t away = limits.catchup_limit_bytes;
+  const size_t few =
+      std::min(away == Limits().catchup_limit_bytes ? share.Scale(away) : away, most);
   // On a full disk, space for writes comes before members that are away.
   if (env_.disk_full()) return {.away_bytes = 0, .present_bytes = few};
   return {.away_bytes = few, .present_bytes = most};

@@ -134,7 +134,7 @@ class Shard {
   void FlushEngineIfLogIsLong();
   void ShrinkLogIfIdle(Micros now);
   void FlushEngine();
-  raft::CatchupLimits ForLaggards() const;
+  raft::CatchupLimits ForLaggards(const Replica& replica) const;
   std::unique_ptr<Replica> Remove(raft::GroupId group);  // Its rows and its log stay.
   // Deletes the rows and the log, and refuses replica ids up to `id` for good. `shown` is the
   // group's id, if it is known.
@@ -195,7 +195,8 @@ class Shard {
   Micros next_log_check_ = 0;
   uint64_t persisted_at_bytes_ = 0;  // Log bytes written when the engine last persisted.
   Micros next_cut_ = 0;
-  Micros busy_at_ = 0;  // When the log last grew notably, and the bytes written by then.
+  size_t extra_log_parts_ = 0;  // Large groups count as so many further ones in a crowded log.
+  Micros busy_at_ = 0;          // When the log last grew notably, and the bytes written by then.
   uint64_t busy_at_bytes_ = 0;
   std::optional<uint64_t> idle_flush_at_bytes_;  // Log bytes written at the last idle flush.
   std::set<raft::GroupId> changed_;

@@ -148,7 +148,10 @@ void SnapshotSender::Fill(uint64_t id) {
     }
     return;
   }
-  if (transfer.reading || transfer.unanswered >= env_.options->limits.snapshot_window) return;
+  const Replica* replica = find_(transfer.group);
+  const KeyShare share = replica == nullptr ? KeyShare() : replica->key_share();
+  const size_t window = share.Scale(env_.options->limits.snapshot_window);
+  if (transfer.reading || transfer.unanswered >= window) return;
   transfer.reading = true;
   paths_[transfer.offer.node].line.push_back(id);
   ReadInTurn(transfer.offer.node);

@@ -7,17 +7,13 @@
 #include "partition/txn/tokens.h"
 
 namespace fastpath::node {
-namespace {
-
-constexpr size_t kCommandsAtOnce = 1;
-
-}  // namespace
 
 void TokenClaims::Claim(raft::GroupId group, command::Transact::Claim::Token token, Done done) {
   Queue& queue = queues_[group];
   if (queue.number == 0) queue.number = ++last_queue_;
   queue.waiting.push_back({std::move(token), std::move(done)});
-  if (queue.under_way < kCommandsAtOnce) Propose(group);
+  // A full command gains nothing by waiting for the one before it.
+  if (queue.under_way == 0 || std::ssize(queue.waiting) >= partition::kClaimsLimit) Propose(group);
 }
 
 void TokenClaims::Propose(raft::GroupId group) {
@@ -45,7 +41,7 @@ void TokenClaims::Answer(raft::GroupId group, uint64_t number, std::vector<Waiti
   const auto queue = queues_.find(group);
   if (queue == queues_.end() || queue->second.number != number) return;
   --queue->second.under_way;
-  if (!queue->second.waiting.empty()) Propose(group);
+  if (queue->second.under_way == 0 && !queue->second.waiting.empty()) Propose(group);
   std::vector<Verdict> verdicts(claimed.size(), {.code = proposed.code,
                                                  .message = proposed.message,
                                                  .claim = proposed.stamp,

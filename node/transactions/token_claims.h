@@ -1,6 +1,7 @@
 // Claims the tokens of transactions in their home groups, if this node leads them
 // (partition/txn/tokens.h). Each group has one command under way. Claims that come meanwhile
-// share the next one, so under load a claim is a small part of an entry.
+// share the next one, so under load a claim is a small part of an entry. A full command goes at
+// once.
 //
 // Threads: the shard's executor. The constructor's arguments outlive it.
 #pragma once

@@ -51,7 +51,8 @@ bool LooksSmall(const ChunkStep& step) {
 
 bool LacksRoomForAnswer(const GroupState& state, const ChunkStep& step) {
   const auto full = [&](Stamp at) {
-    return state.answers.Full(step.table->space(), at, step.version);
+    return state.answers.Full(step.table->space(), at, step.version,
+                              state.catalog.ShareAt(step.version));
   };
   if (!MayReturnItem(step) || !full(step.stamp)) {
     return false;
@@ -158,7 +159,8 @@ void LocateAnswer(const GroupState& state, Chunk& chunk, ChunkStep& step,
 
 absl::Status Once(GroupState& state, Chunk& chunk, ChunkStep& step, const SessionParts& session,
                   ExecuteStep execute) {
-  switch (state.sessions.Judge(session, step.stamp, step.version)) {
+  switch (state.sessions.Judge(session, step.stamp, step.version,
+                               state.catalog.ShareAt(step.version))) {
     case SessionTable::Verdict::kExecute:
       return OnceWithoutRecord(state, chunk, step, session, execute, true);
     case SessionTable::Verdict::kNoRoomForItems:

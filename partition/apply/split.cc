@@ -85,6 +85,20 @@ void HandOverLowWaters(const GroupState& state, Chunk& chunk, Stamp stamp) {
                           expired.SerializeAsString(), chunk.session_changes);
 }
 
+// Both halves get the same counts. If their limits are lower than the group's, the counts fall with
+// them, or a busy group's halves would refuse writes for minutes.
+void HandOverCounts(GroupState& state, const ChunkStep& step, storage::WriteBatch& batch) {
+  const Catalog& catalog = state.catalog;
+  if (const KeyShare whole = catalog.ShareAt(step.version); whole != KeyShare()) {
+    const KeyShare half(MiddleOfGroup(catalog), catalog.buckets().last);
+    state.answers.Divide(whole, half);
+    state.answers.Put(catalog.group(), batch);
+    state.token_count.Divide(catalog.group(), whole, half, batch);
+  }
+  state.answers.Put(step.command->split().child(), batch);
+  state.token_count.Put(step.command->split().child(), batch);
+}
+
 }  // namespace
 
 const char* ObstacleToSplit(const GroupState& state, const command::Split& split) {
@@ -153,8 +167,7 @@ void EvaluateSplit(GroupState& state, Chunk& chunk, const ChunkStep& step) {
   HandOverLinks(state, child, chunk.rows);
   ListPartedLocks(state, MiddleOfGroup(state.catalog), chunk.rows);
   HandOverLowWaters(state, chunk, step.stamp);
-  state.answers.Put(child, chunk.rows);
-  state.token_count.Put(child, chunk.rows);
+  HandOverCounts(state, step, chunk.rows);
   state.restore_clock.Put(child, chunk.rows);
   state.inbox.Put(child, chunk.rows);
   chunk.reigns.value_or(state.reigns).PutAll(child, chunk.rows);

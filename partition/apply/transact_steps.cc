@@ -146,9 +146,11 @@ bool RefuseMisplaced(const GroupState& state, const Chunk& chunk, ChunkStep& ste
   const auto beside = std::count_if(
       step.parts.begin(), step.parts.end(),
       [](const TransactPart& part) { return part.fence != nullptr || part.owed != nullptr; });
-  const bool full =
-      chunk.locks.size() + step.parts.size() + static_cast<size_t>(beside) > kLockLimit ||
-      (transact.has_begin() && state.transactions.records().size() >= kTransactRecordLimit);
+  const KeyShare share = state.catalog.ShareAt(step.version);
+  const bool full = chunk.locks.size() + step.parts.size() + static_cast<size_t>(beside) >
+                        share.Scale(kLockLimit) ||
+                    (transact.has_begin() &&
+                     state.transactions.records().size() >= share.Scale(kTransactRecordLimit));
   if (locks && full) {
     Refuse(*step.outcome, api::OVERLOADED, "too many transactions are under way in the group");
   }
@@ -232,8 +234,8 @@ absl::StatusOr<bool> AnswerAsker(const GroupState& state, const Chunk& chunk, Ch
   if (!prepare.has_asker()) {
     return false;
   }
-  const SessionTable::Verdict verdict =
-      state.sessions.Judge(prepare.asker(), step.stamp, step.version);
+  const SessionTable::Verdict verdict = state.sessions.Judge(
+      prepare.asker(), step.stamp, step.version, state.catalog.ShareAt(step.version));
   if (verdict == SessionTable::Verdict::kExpired) {
     Refuse(*step.outcome, api::SESSION_EXPIRED, "the client is done with the transaction");
     return true;

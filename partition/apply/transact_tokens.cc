@@ -53,7 +53,8 @@ absl::StatusOr<std::optional<TokenRow>> TakenBy(const GroupState& state, const C
 }
 
 bool RefuseForRoom(const GroupState& state, ChunkStep& step) {
-  const bool full = state.token_count.Full(step.command->stamp(), step.version);
+  const bool full = state.token_count.Full(step.command->stamp(), step.version,
+                                           state.catalog.ShareAt(step.version));
   if (full) {
     Refuse(*step.outcome, api::SESSION_LIMIT, "the group remembers its limit of tokens");
   }
@@ -228,7 +229,8 @@ absl::Status ClaimTokens(GroupState& state, Chunk& chunk, ChunkStep& step) {
     if (!taken.ok()) {
       return taken.status();
     }
-    if (taken->has_value() || state.token_count.Full(stamp, step.version)) {
+    if (taken->has_value() ||
+        state.token_count.Full(stamp, step.version, state.catalog.ShareAt(step.version))) {
       command::KnownToken& known = *step.outcome->add_known();
       known.set_index(static_cast<uint32_t>(i));
       known.set_code(api::SESSION_LIMIT);
@@ -275,7 +277,8 @@ absl::Status RevokeClaim(GroupState& state, Chunk& chunk, ChunkStep& step) {
     step.outcome->set_state(command::COMMITTED);
     step.outcome->set_restore_time(record == nullptr ? 0 : record->restore_time);
     step.outcome->add_known()->set_id((*row)->id);
-  } else if (!state.transactions.Revoke(place, revoke.token(), revoke.claim(), stamp, chunk.rows)) {
+  } else if (!state.transactions.Revoke(place, revoke.token(), revoke.claim(), stamp,
+                                        state.catalog.ShareAt(step.version), chunk.rows)) {
     Refuse(*step.outcome, api::OVERLOADED, "the group remembers its limit of revoked claims");
   }
   return absl::OkStatus();

@@ -25,6 +25,8 @@
 #include "partition/catalog/lineage.h"
 #include "partition/catalog/time_shifts.h"
 #include "partition/command.pb.h"
+#include "partition/commands/command_version.h"
+#include "partition/protocol/key_share.h"
 #include "partition/rows/value_header.h"
 #include "storage/engine.h"
 #include "storage/keys.h"
@@ -51,6 +53,11 @@ class Catalog {
   const TimeShifts& shifts() const { return shifts_; }
   const Lineage& lineage() const { return lineage_; }
   const storage::BucketRange& buckets() const { return buckets_; }
+  // The share by which the limits of a command of that version grow.
+  KeyShare ShareAt(uint32_t command_version) const {
+    const bool grows = command_version >= kKeyShareVersion && !buckets_.empty;
+    return grows ? KeyShare(buckets_.first, buckets_.last) : KeyShare();
+  }
   bool Owns(storage::Bucket bucket) const {
     return !buckets_.empty && buckets_.first <= bucket && bucket <= buckets_.last;
   }

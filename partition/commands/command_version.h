@@ -11,7 +11,7 @@
 namespace fastpath::partition {
 
 // The highest command version this binary can apply and propose.
-inline constexpr uint32_t kCommandVersion = 26;
+inline constexpr uint32_t kCommandVersion = 27;
 // Has writes, tables and members.
 inline constexpr uint32_t kFirstVersion = 1;
 // Adds Purge.
@@ -123,6 +123,8 @@ inline constexpr uint32_t kGraceVersion = 26;
 inline constexpr uint32_t kSharedLockVersion = 26;
 // The limits of answers and tokens refill evenly.
 inline constexpr uint32_t kPaceVersion = 26;
+// A group's limits grow with its share of the keys.
+inline constexpr uint32_t kKeyShareVersion = 27;
 
 // Whether the change is about an index.
 bool ChangesIndexes(const api::UpdateTableRequest& change);

@@ -69,13 +69,17 @@ absl::StatusOr<std::optional<std::string_view>> Answers::Find(const Rows& rows, 
   return std::optional<std::string_view>();
 }
 
-bool Answers::Full(storage::SpaceId space, Stamp stamp, uint32_t version) const {
-  const uint64_t limit =
-      version < kPaceVersion
-          ? kAnswerItemsLimitBytes
-          : PacedAllowance(kAnswerItemsLimitBytes, stamp % kAnswerGeneration, kAnswerGeneration);
+bool Answers::Full(storage::SpaceId space, Stamp stamp, uint32_t version, KeyShare share) const {
+  const uint64_t limit = version < kPaceVersion
+                             ? kAnswerItemsLimitBytes
+                             : PacedAllowance(share.Scale(kAnswerItemsLimitBytes),
+                                              stamp % kAnswerGeneration, kAnswerGeneration);
   const auto found = item_bytes_.find(space);
   return Has(AnswerGenerationOf(stamp)) && found != item_bytes_.end() && found->second >= limit;
+}
+
+void Answers::Divide(KeyShare whole, KeyShare half) {
+  for (auto& [space, bytes] : item_bytes_) bytes = half.Inherit(bytes, whole);
 }
 
 void Answers::Record(const Rows& rows, storage::SpaceId space, Stamp stamp,

@@ -24,6 +24,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "partition/command.pb.h"
+#include "partition/protocol/key_share.h"
 #include "partition/rows/asked_rows.h"
 #include "partition/rows/value_header.h"
 #include "partition/sessions/key_filter.h"
@@ -67,7 +68,9 @@ class Answers {
   // The encoded outcome, which points into one of the rows. DataLoss: a row is damaged.
   static absl::StatusOr<std::optional<std::string_view>> Find(const Rows& rows, Stamp stamp);
   // Whether the table's answers may hold no more items at `stamp`.
-  bool Full(storage::SpaceId space, Stamp stamp, uint32_t version) const;
+  bool Full(storage::SpaceId space, Stamp stamp, uint32_t version, KeyShare share) const;
+  // At a split, lowers the counts of items as the limit falls.
+  void Divide(KeyShare whole, KeyShare half);
   // Requires an Expire with this stamp.
   void Record(const Rows& rows, storage::SpaceId space, Stamp stamp,
               const command::Outcome& outcome, storage::WriteBatch& batch);

@@ -50,6 +50,10 @@ bool Same(const storage::RequestKeyParts& a, const storage::RequestKeyParts& b) 
   return a.sequence == b.sequence && a.client == b.client && a.bucket == b.bucket;
 }
 
+SessionTable::Size ScaledSize(const SessionTable::Size& limit, KeyShare share) {
+  return {share.Scale(limit.records), share.Scale(limit.bytes)};
+}
+
 }  // namespace
 
 SessionParts::SessionParts(const api::Session& session)
@@ -170,7 +174,7 @@ std::optional<SessionTable::Verdict> SessionTable::Past(const Client* client, ui
 }
 
 SessionTable::Verdict SessionTable::Judge(const SessionParts& session, Stamp stamp,
-                                          uint32_t version) const {
+                                          uint32_t version, KeyShare share) const {
   if (!session.has_client || session.done_below > session.sequence ||
       (session.not_after > stamp && session.not_after - stamp > kSessionHorizon)) {
     return Verdict::kInvalid;
@@ -188,15 +192,15 @@ SessionTable::Verdict SessionTable::Judge(const SessionParts& session, Stamp sta
   }
   const uint64_t low_water = client == nullptr ? 0 : LowWater(*client, stamp);
   if (version >= kPaceVersion && low_water == 0 && session.done_below == 0) {
-    return JudgePace(stamp);
+    return JudgePace(stamp, share);
   }
-  return JudgeRoom(client, std::max(low_water, session.done_below), version);
+  return JudgeRoom(client, std::max(low_water, session.done_below), version, share);
 }
 
 // Each span of time up to now has its allowance. A record's expiry tells when it came.
-SessionTable::Verdict SessionTable::JudgePace(Stamp stamp) const {
-  const auto judge = [this](const Size& used, Stamp span) {
-    const Size& limit = limits_.unconfirmed;
+SessionTable::Verdict SessionTable::JudgePace(Stamp stamp, KeyShare share) const {
+  const Size limit = ScaledSize(limits_.unconfirmed, share);
+  const auto judge = [&limit](const Size& used, Stamp span) {
     if (used.records >= PacedAllowance(limit.records, span, kUnconfirmedLife)) {
       return Verdict::kFull;
     }
@@ -235,13 +239,13 @@ void SessionTable::Count(const Info& info, bool added) {
 }
 
 SessionTable::Verdict SessionTable::JudgeRoom(const Client* client, uint64_t low_water,
-                                              uint32_t version) const {
+                                              uint32_t version, KeyShare share) const {
   const bool apart = version >= kAnswerVersion;
   Size size{records(), bytes()};
   Size limit = limits_.all;
   if (apart) {
     size = low_water == 0 ? unconfirmed_ : confirmed_;
-    limit = low_water == 0 ? limits_.unconfirmed : limits_.confirmed;
+    limit = ScaledSize(low_water == 0 ? limits_.unconfirmed : limits_.confirmed, share);
   }
   // The write may drop records of its own client.
   if ((size.records >= limit.records || size.bytes >= limit.bytes) && client != nullptr) {

@@ -40,6 +40,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "partition/api.pb.h"
+#include "partition/protocol/key_share.h"
 #include "partition/rows/value_header.h"
 #include "storage/engine.h"
 #include "storage/keys.h"
@@ -162,7 +163,7 @@ class SessionTable {
 
   // Decides how to handle a write of this session, in a command with this stamp and version.
   // Changes nothing.
-  Verdict Judge(const SessionParts& session, Stamp stamp, uint32_t version) const;
+  Verdict Judge(const SessionParts& session, Stamp stamp, uint32_t version, KeyShare share) const;
   // The key of the recorded answer, if there is one.
   std::optional<std::string> RecordKey(const SessionParts& session) const;
   // The recorded answer's value, if `changes` put it. Requires that there is one.
@@ -215,8 +216,9 @@ class SessionTable {
   const Client* Find(const storage::ClientId& id) const;
   // kRecorded or kExpired, if the client is through with this sequence. `client` may be null.
   static std::optional<Verdict> Past(const Client* client, uint64_t sequence, Stamp stamp);
-  Verdict JudgeRoom(const Client* client, uint64_t low_water, uint32_t version) const;
-  Verdict JudgePace(Stamp stamp) const;
+  Verdict JudgeRoom(const Client* client, uint64_t low_water, uint32_t version,
+                    KeyShare share) const;
+  Verdict JudgePace(Stamp stamp, KeyShare share) const;
   void Count(const Info& info, bool added);
   void Insert(const storage::ClientId& id, uint64_t sequence, const Info& info, Client& client);
   // Drops records of `client` below `low_water`, at most the limit of a command.

@@ -180,13 +180,13 @@ bool TransactTable::Revoked(storage::Bucket place, const std::string& token, Sta
 }
 
 bool TransactTable::Revoke(storage::Bucket place, const std::string& token, Stamp claim,
-                           Stamp stamp, storage::WriteBatch& batch) {
+                           Stamp stamp, KeyShare share, storage::WriteBatch& batch) {
   if (Revoked(place, token, claim, stamp)) {
     return true;
   }
   const std::string key = RecordRowKey(place, kRevoked, token);
   auto found = revoked_.find(key);
-  if (found == revoked_.end() && revoked_.size() >= kRevokedLimit) {
+  if (found == revoked_.end() && revoked_.size() >= share.Scale(kRevokedLimit)) {
     return false;
   }
   if (found != revoked_.end()) {

@@ -31,6 +31,7 @@
 #include "absl/container/btree_set.h"
 #include "absl/status/status.h"
 #include "partition/command.pb.h"
+#include "partition/protocol/key_share.h"
 #include "partition/rows/value_header.h"
 #include "storage/engine.h"
 #include "storage/keys.h"
@@ -83,7 +84,7 @@ class TransactTable {
   bool Revoked(storage::Bucket place, const std::string& token, Stamp claim, Stamp stamp) const;
   // Revokes this claim and all earlier ones on the token. False: the limit is reached.
   bool Revoke(storage::Bucket place, const std::string& token, Stamp claim, Stamp stamp,
-              storage::WriteBatch& batch);
+              KeyShare share, storage::WriteBatch& batch);
   // Drops some of the tokens and revoked claims whose time has passed; once per command.
   void Sweep(Stamp stamp, storage::WriteBatch& batch);
 

@@ -135,14 +135,24 @@ void TokenCount::MoveTo(uint64_t generation) {
   }
 }
 
-bool TokenCount::Full(Stamp stamp, uint32_t version) const {
+bool TokenCount::Full(Stamp stamp, uint32_t version, KeyShare share) const {
   TokenCount as_of = *this;
   as_of.MoveTo(GenerationOf(stamp));
   if (version >= kPaceVersion) {
-    return as_of.now_ * kTokensPerCounted >=
-           PacedAllowance(kTokenRowsLimit / 2, stamp % kTokenGeneration, kTokenGeneration);
+    return as_of.now_ * kTokensPerCounted >= PacedAllowance(share.Scale(kTokenRowsLimit / 2),
+                                                            stamp % kTokenGeneration,
+                                                            kTokenGeneration);
   }
   return (as_of.now_ + as_of.before_) * kTokensPerCounted >= kTokenRowsLimit;
+}
+
+void TokenCount::Divide(raft::GroupId group, KeyShare whole, KeyShare half,
+                        storage::WriteBatch& batch) {
+  if (now_ == 0) {
+    return;  // No token was counted in the last generation, and only that one is paced.
+  }
+  now_ = half.Inherit(now_, whole);
+  Put(group, batch);
 }
 
 void TokenCount::Note(raft::GroupId group, std::string_view token, Stamp stamp,

@@ -25,6 +25,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "partition/protocol/key_share.h"
 #include "partition/rows/asked_rows.h"
 #include "partition/rows/value_header.h"
 #include "partition/txn/records.h"
@@ -88,7 +89,9 @@ class TokenRows {
 // Estimates the number of a group's tokens. One in 1,024 is counted, chosen by its hash.
 class TokenCount {
  public:
-  bool Full(Stamp stamp, uint32_t version) const;
+  bool Full(Stamp stamp, uint32_t version, KeyShare share) const;
+  // At a split, lowers the count as the limit falls.
+  void Divide(raft::GroupId group, KeyShare whole, KeyShare half, storage::WriteBatch& batch);
   // Call this for every token that is put.
   void Note(raft::GroupId group, std::string_view token, Stamp stamp, storage::WriteBatch& batch);
   // Writes the count, also for another group.

@@ -185,6 +185,16 @@ TEST_F(ItemQueueTest, AHoldersRepeatWaitsForNobody) {
   EXPECT_THAT(Went(), ElementsAre("5"));
 }
 
+TEST_F(ItemQueueTest, ALargeGroupHasRoomForMore) {
+  queue_.set_share(KeyShare(0, 8191));
+  Hold(1, {"a"});
+  Enter(2, Use::kLock, {"a"}, 2 * ItemQueue::kWaitersLimitBytes);
+  Enter(3, Use::kLock, {"a"}, 1);
+  for (uint64_t i = 1; i < 2 * ItemQueue::kWaitersLimit; ++i) Enter(10 + i, Use::kLock, {"a"});
+  Enter(4, Use::kLock, {"a"});
+  EXPECT_THAT(Went(), ElementsAre("3 missed", "4 missed"));
+}
+
 TEST_F(ItemQueueTest, IsBoundedInWaitersAndBytes) {
   Hold(1, {"a"});
   Enter(2, Use::kLock, {"a"}, ItemQueue::kWaitersLimitBytes);

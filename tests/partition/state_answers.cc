@@ -7,6 +7,7 @@ namespace fastpath::partition::testing {
 namespace {
 
 constexpr uint32_t kOtherSpace = kSpace + 1;
+constexpr uint64_t kOnlyGroupsItemsBytes = 16 * kAnswerItemsLimitBytes;
 
 class StateAnswers : public ::testing::Test {
  protected:
@@ -226,7 +227,7 @@ TEST_F(StateAnswers, LargeAnswersToShortLivedClientsStopNoWrite) {
 
 TEST_F(StateAnswers, ATableThatHasReturnedItsLimitOfItemsStopsOnlyItself) {
   const std::string first = Answer(Count(Try(1), api::ALL_NEW));
-  SetReturned(kAnswerItemsLimitBytes / 2);
+  SetReturned(kOnlyGroupsItemsBytes / 2);
 
   const command::Outcome refused = group_.Run(Count(Try(3), api::UPDATED_NEW));
   EXPECT_EQ(refused.code(), api::SESSION_LIMIT);
@@ -249,9 +250,18 @@ TEST_F(StateAnswers, ATableThatHasReturnedItsLimitOfItemsStopsOnlyItself) {
   EXPECT_EQ(Counted(), 6);
 }
 
+TEST_F(StateAnswers, ACommandOfAnOlderVersionKeepsItsLowerLimit) {
+  group_.Run(Count(Try(1), api::ALL_NEW));
+  SetReturned(kAnswerItemsLimitBytes);
+  group_.log.version = kKeyShareVersion - 1;
+  EXPECT_EQ(group_.Run(Count(Try(2), api::ALL_NEW)).code(), api::SESSION_LIMIT);
+  group_.log.version = kKeyShareVersion;
+  EXPECT_EQ(group_.Run(Count(Try(2), api::ALL_NEW)).code(), api::OK);
+}
+
 TEST_F(StateAnswers, SmallAnswersPassWhileLargeOnesArePaced) {
   group_.Run(Count(Try(1), api::ALL_NEW));
-  SetReturned(kAnswerItemsLimitBytes / 4 + kAnswerItemsLimitBytes / 80);
+  SetReturned(kOnlyGroupsItemsBytes / 4 + kOnlyGroupsItemsBytes / 80);
   EXPECT_EQ(group_.Run(Count(Try(2), api::ALL_NEW)).code(), api::OK);
   group_.Run(PutOf(I({{"pk", S("hot")}, {"text", S(std::string(10'000, 'x'))}})));
   EXPECT_EQ(group_.Run(Count(Try(3), api::ALL_NEW)).code(), api::SESSION_LIMIT);

@@ -234,7 +234,7 @@ class SessionTableTest : public ::testing::Test {
     return session;
   }
   SessionTable::Verdict Judge(const api::Session& session, uint32_t version = kPaceVersion - 1) {
-    return table_.Judge(session, kStart, version);
+    return table_.Judge(session, kStart, version, KeyShare());
   }
   void Record(const api::Session& session, const std::string& outcome = "answer") {
     ASSERT_EQ(Judge(session), SessionTable::Verdict::kExecute);
@@ -278,6 +278,28 @@ TEST_F(SessionTableTest, UnconfirmedRecordsHaveLimitsOfTheirOwn) {
   EXPECT_EQ(Judge(Of(2, 1, 1)), SessionTable::Verdict::kExecute);
 }
 
+TEST_F(SessionTableTest, TheLimitsFollowTheShareOfTheKeys) {
+  const auto admitted = [this](KeyShare share, uint64_t done_below) {
+    SessionTable table({.confirmed = {4, 1 << 20}, .unconfirmed = {4, 1 << 20}});
+    for (int client = 1; client <= 100; ++client) {
+      api::Session session = Of(client, 1, done_below);
+      session.set_not_after(kStart + kUnconfirmedLife);
+      if (table.Judge(session, kStart, kCommandVersion, share) != SessionTable::Verdict::kExecute)
+        break;
+      table.Record(session, 1, kStart, "answer", changes_);
+    }
+    return table.records();
+  };
+  EXPECT_EQ(admitted(KeyShare(7, 7), 1), 4u);
+  EXPECT_EQ(admitted(KeyShare(0, 4095), 1), 4u);
+  EXPECT_EQ(admitted(KeyShare(0, 21844), 1), 21u);
+  EXPECT_EQ(admitted(KeyShare(32768, 65535), 1), 32u);
+  EXPECT_EQ(admitted(KeyShare(0, 65535), 1), 64u);
+  // Unconfirmed records that come at once get a quarter of the limit.
+  EXPECT_EQ(admitted(KeyShare(0, 4095), 0), 1u);
+  EXPECT_EQ(admitted(KeyShare(0, 65535), 0), 16u);
+}
+
 // The limit allows 100 calls a second, and 500 come.
 TEST_F(SessionTableTest, ALastingExcessLevelsOff) {
   for (const uint32_t version : {kPaceVersion - 1, kPaceVersion}) {
@@ -290,7 +312,8 @@ TEST_F(SessionTableTest, ALastingExcessLevelsOff) {
       session.set_not_after(now + kUnconfirmedLife);
       changes_.Clear();
       table.Sweep(now, changes_);
-      if (table.Judge(session, now, version) != SessionTable::Verdict::kExecute) continue;
+      if (table.Judge(session, now, version, KeyShare()) != SessionTable::Verdict::kExecute)
+        continue;
       table.Record(session, 1, now, "answer", changes_);
       ++passed[call / 2500];
       ASSERT_LE(table.records(), 8750u);
@@ -351,8 +374,9 @@ TEST_F(SessionTableTest, ALoadedTableGoesOnLikeTheOneThatWroteIt) {
       running.Sweep(stamp, changes);
       loaded.Sweep(stamp, same);
       const api::Session writer = session();
-      const SessionTable::Verdict verdict = running.Judge(writer, stamp, kCommandVersion);
-      ASSERT_EQ(loaded.Judge(writer, stamp, kCommandVersion), verdict) << batch;
+      const SessionTable::Verdict verdict =
+          running.Judge(writer, stamp, kCommandVersion, KeyShare());
+      ASSERT_EQ(loaded.Judge(writer, stamp, kCommandVersion, KeyShare()), verdict) << batch;
       if (verdict == SessionTable::Verdict::kExecute) {
         const std::string outcome(random.OneIn(4) ? 600 : 1, 'x');
         running.Record(writer, 9, stamp, outcome, changes);

@@ -10,6 +10,7 @@
 
 #include "partition/protocol/group_id.h"
 #include "partition/state/group_state.h"
+#include "raft/codec.h"
 #include "tests/partition/changes/fixture.h"
 #include "tests/partition/outbox_fixture.h"
 
@@ -105,6 +106,43 @@ TEST_F(StateSplit, BothHalvesContinueTheJournalAtTheRaisedTime) {
     ASSERT_THAT(SequencesIn(half), ElementsAre(3));
     EXPECT_EQ(half.result.records(0).restore_time(), time);
   }
+}
+
+// The group has used three quarters of its bursts, which is more than a half may use.
+TEST_F(StateSplit, TheCountsOfTokensAndAnswersFallWithTheLimits) {
+  const Stamp start = (GenerationOf(kStart) + 1) * kTokenGeneration;
+  static_assert(kTokenGeneration % kAnswerGeneration == 0);
+  const uint64_t generation = start / kAnswerGeneration;
+  const uint64_t odd = generation % 2 * (generation + 1);
+  const auto row_of = [](const std::vector<uint64_t>& numbers) {
+    std::string row(1, '\1');
+    for (const uint64_t number : numbers) raft::PutVarint(row, number);
+    return row;
+  };
+  storage::WriteBatch batch;
+  batch.Put(storage::GroupKey(1, storage::GroupRow::kTokens),
+            row_of({GenerationOf(start), 3 * kTokenRowsLimit / 2 / kTokensPerCounted, 0}));
+  batch.Put(storage::GroupKey(1, storage::GroupRow::kAnswers),
+            row_of({generation + 1 - odd, odd, kSpace, 3 * kAnswerItemsLimitBytes}));
+  parent_.replica->Write(std::move(batch));
+  parent_.replica->Flush();
+  parent_.replica->Crash();
+  parent_.NextStamp(start);
+  Split();
+  const auto expect_halved = [start](Group& half) {
+    const GroupState& state = half.replica->machine().state();
+    const KeyShare own = state.catalog.ShareAt(kCommandVersion);
+    const KeyShare quarter(0, 16383);
+    EXPECT_FALSE(state.token_count.Full(start, kCommandVersion, own));
+    EXPECT_TRUE(state.token_count.Full(start, kCommandVersion, quarter));
+    EXPECT_FALSE(state.answers.Full(kSpace, start, kCommandVersion, own));
+    EXPECT_TRUE(state.answers.Full(kSpace, start, kCommandVersion, quarter));
+  };
+  expect_halved(child_);
+  expect_halved(parent_);
+  parent_.replica->Flush();
+  parent_.replica->Crash();
+  expect_halved(parent_);
 }
 
 TEST_F(StateSplit, EachHalfHasItsItemsAndAllTables) {

@@ -152,6 +152,7 @@ TEST_F(StateTransactLimits, BeforeItsVersionNoneIsAdmitted) {
 }
 
 TEST_F(StateTransactLimits, LocksAreBounded) {
+  b_.log.version = kKeyShareVersion - 1;
   const std::vector<std::string> keys = KeysIn(kHalf, 65535, kLockLimit, "lock");
   std::vector<Transaction> transactions;
   for (size_t i = 0; i < kLockLimit; i += 100) {
@@ -174,9 +175,18 @@ TEST_F(StateTransactLimits, LocksAreBounded) {
   Transaction alone = New();
   alone.place = static_cast<storage::Bucket>(BucketOfKey(b2_));
   EXPECT_EQ(b_.Run(alone.Begin({Inc(b2_)})).state(), command::COMMITTED);
+
+  std::vector<command::Write> freed;
+  for (size_t key = kLockLimit - 100; key < kLockLimit; ++key) freed.push_back(Inc(keys[key]));
+  const Transaction beyond = New();
+  EXPECT_EQ(b_.Run(beyond.Prepare(freed)).code(), api::OVERLOADED);
+  b_.log.version = kKeyShareVersion;
+  EXPECT_EQ(b_.Run(beyond.Prepare(freed)).state(), command::PENDING);
+  EXPECT_EQ(b_.Locks(), kLockLimit + 1);
 }
 
 TEST_F(StateTransactLimits, RecordsAreBounded) {
+  a_.log.version = kKeyShareVersion - 1;
   Transaction last;
   Many(kTransactRecordLimit, [&](int) {
     last = New();
@@ -189,6 +199,23 @@ TEST_F(StateTransactLimits, RecordsAreBounded) {
   EXPECT_EQ(a_.Run(begin).code(), api::OVERLOADED);
   a_.Run(last.Forget());
   EXPECT_EQ(a_.Run(begin).state(), command::PENDING);
+}
+
+TEST_F(StateTransactLimits, AHalfAboveItsLimitEndsItsTransactionsAndBeginsNoMore) {
+  a_ = Group(1, 0, 8191);  // It has twice the least limits.
+  Transaction last;
+  const auto begin = [&] {
+    last = New();
+    last.place = 0;
+    return last.Begin({}, {BucketOfKey(b1_)});
+  };
+  Many(kTransactRecordLimit + 1, [&](int) { a_.log.Append(begin()); });
+  ASSERT_EQ(a_.Run(SplitOf(a_.replica->machine().descriptor().epoch(), 3)).code(), api::OK);
+  EXPECT_EQ(a_.replica->machine().transacts().size(), kTransactRecordLimit + 1);
+  a_.Run(last.Decide(false));
+  a_.Run(last.Forget());
+  EXPECT_EQ(a_.replica->machine().transacts().size(), kTransactRecordLimit);
+  EXPECT_EQ(a_.Run(begin()).code(), api::OVERLOADED);
 }
 
 // Before command version 6.

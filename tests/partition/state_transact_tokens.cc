@@ -245,10 +245,10 @@ TEST_F(StateTokens, TokensOfBeforeCount) {
   EXPECT_EQ(a_.Rows(storage::KeyKind::kTransaction), 0u);
 }
 
-// The limit applies to the sampled count.
+// The limit applies to the sampled count. The group has eight sixteenths of the keys.
 TEST_F(StateTokens, AreBounded) {
   constexpr uint64_t kCounted =
-      PacedAllowance(kTokenRowsLimit / 2, kStart % kTokenGeneration, kTokenGeneration) /
+      PacedAllowance(8 * kTokenRowsLimit / 2, kStart % kTokenGeneration, kTokenGeneration) /
       kTokensPerCounted;
   std::vector<std::string> counted;
   for (uint64_t i = 0; counted.size() < 3; ++i) {

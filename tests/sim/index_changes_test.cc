@@ -47,6 +47,20 @@ TEST_F(IndexChanges, AFillContinuesWhereItWasAfterItsLeaderDies) {
   EXPECT_LE(Filled(), 4000 + 16 * kFillPageItems);  // Every sixteenth page records the progress.
 }
 
+TEST_F(IndexChanges, OneGroupFillsAsManyPagesAtOnceAsSixteen) {
+  scenario_.follow_key_share = true;
+  scenario_.disk_min = scenario_.disk_max = 50'000;
+  Start(1, {}, NumberedItems(6000));
+  RunFor(2 * kSecond);  // Then the nodes have no users.
+  table_->Change(IndexAddition(index_));
+  AwaitFilled(1);
+  const uint64_t first = Filled();
+  AwaitFilled(first + 1);
+  EXPECT_EQ(Filled() - first, 16 * kFillPageItems);
+  cluster().Kill(LeaderOf(1).value(), Death::kPower);
+  table_->ExpectExact();
+}
+
 TEST_F(IndexChanges, AFillGivesWayToUsers) {
   scenario_.nodes = 1;
   constexpr Micros kSync = 50'000;  // Five passes of the walker, so pages could queue up.

@@ -587,5 +587,17 @@ TEST_F(DeadIndexGroup, MakesItsTableRefuseWritesAtTheLimit) {
   EXPECT_GE(outcomes_[Outcome::kUnknown], kLimitItems);
 }
 
+class DeadIndexGroupWithShares : public DeadIndexGroup {
+ protected:
+  DeadIndexGroupWithShares() { scenario_.follow_key_share = true; }
+};
+
+TEST_F(DeadIndexGroupWithShares, AFifthOfTheKeysHasRoomForMoreRows) {
+  BeginWrites(10'000 / kIndexes + 1);
+  RunFor(kPatience);
+  WriteUnanswered(ItemOf(5000, Far()));
+  ExpectAllDeliveredAfterItsReturn();
+}
+
 }  // namespace
 }  // namespace fastpath::sim

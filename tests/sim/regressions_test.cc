@@ -250,6 +250,22 @@ TEST_F(Purge, KeepsToItsBudgetWhenAllGroupsAreDueAtOnce) {
   EXPECT_LE(most, 2 * kBudget) << "two passes can fall into 10 ms";
 }
 
+TEST_F(Purge, OneGroupTakesAsManyItemsAtOnceAsSixteen) {
+  constexpr uint64_t kItems = 1200;
+  scenario_.follow_key_share = true;
+  StartFirst(scenario_);
+  const int64_t expires_s = NowSeconds() + 120;
+  for (uint64_t item = 0; item < kItems; ++item) PutUntil(kExpiringTable, item, expires_s);
+  uint64_t purged = 0, most = 0;
+  for (Micros waited = 0; waited < 240 * kSecond && purged < kItems; waited += 10'000) {
+    RunFor(10'000);
+    const uint64_t now = cluster().counts().purged_items;
+    most = std::max(most, now - std::exchange(purged, now));
+  }
+  EXPECT_EQ(purged, kItems);
+  EXPECT_GE(most, 128u) << "a sixteenth of the keys gets 32 items at once";
+}
+
 // After a table is dropped, a sweep reads the TTL index once, slowly if users are busy. If a second
 // table is dropped meanwhile, the part that was already read must be read again.
 TEST_F(Purge, ATableDroppedWhileAnothersRowsAreSweptLeavesNone) {
@@ -309,6 +325,13 @@ TEST_F(Purge, PassesOverWhatExpiresLater) {
     PutCrowded(item % kPartitions, sort, sort == 50 ? 200 : 90'200);
   }
   EXPECT_LE(AwaitPurged(kPartitions).purge_pages, 3u);
+}
+
+TEST_F(Purge, ALargeGroupGetsThroughOneCrowdedBucket) {
+  scenario_.follow_key_share = true;
+  StartCrowded();
+  for (int sort = 0; sort < 1100; ++sort) PutCrowded(0, sort, 200);
+  AwaitPurged(1100);
 }
 
 // Each of 60 partitions has an item that expires much later, and three have one that is due.

@@ -76,6 +76,7 @@ struct Scenario {
   // snapshot.
   uint64_t catchup_bytes = 32 << 10;
   uint64_t catchup_total_bytes = 1 << 20;
+  bool follow_key_share = false;  // See node::Limits.
   uint64_t append_bytes = 64 << 10;
   uint32_t inflight = 16;
   Micros quiet_after = 2'000'000;  // Groups left alone for so long go quiet.

@@ -129,6 +129,7 @@ node::NodeOptions SimCluster::OptionsFor(size_t node) const {
   options.raft.catchup_floor_bytes = std::min<size_t>(scenario_.catchup_bytes / 4, 64 << 10);
   options.log.segment_bytes = scenario_.segment_bytes;
   options.log.rewrite_above_segments = scenario_.rewrite_above_segments;
+  options.limits.follow_key_share = scenario_.follow_key_share;
   options.log.queue_limit_bytes = scenario_.log_queue_bytes;
   if (scenario_.configure) scenario_.configure(node, options);
   return options;

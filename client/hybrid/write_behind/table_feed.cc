@@ -14,6 +14,8 @@
 #include "client/hybrid/state/records.h"
 #include "client/hybrid/write_behind/ended_table.h"
 #include "client/walk/blocking_walk.h"
+#include "partition/model/changes.h"
+#include "partition/protocol/key_share.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -25,6 +27,10 @@ constexpr uint32_t kStepPageRows = 250;
 // A row that is refused again costs about two transactions, so these steps have one short page.
 constexpr uint32_t kRetryPageRows = 32;
 constexpr std::chrono::hours kPruneEndedEvery{1};
+
+uint32_t StepPageRowsOf(const GroupRange& range) {
+  return std::min(KeyShare(range.first, range.last).Scale(kStepPageRows), model::kChangePageRows);
+}
 
 uint64_t OlderOf(uint64_t oldest_us, const client::OwedRow& row) {
   return oldest_us == 0 ? row.since : std::min(oldest_us, row.since);
@@ -66,10 +72,11 @@ absl::Status TableFeed::PlanRest(FeedPass& pass) {
 absl::Status TableFeed::Read(FeedPass& pass, std::vector<GroupPage>& pages) {
   const bool retry = pass.rows == api::ReadOwedRequest::ASIDE;
   client::OwedOptions options;
-  options.Rows(pass.rows).Limit(retry ? kRetryPageRows : kStepPageRows).Deadline(kFeedCallLimit);
+  options.Rows(pass.rows).Deadline(kFeedCallLimit);
   options.FollowSplits();
   std::vector<Pending<client::OwedPage>> reads;
   for (const FeedPass::Cursor& cursor : pass.cursors) {
+    options.Limit(retry ? kRetryPageRows : StepPageRowsOf(cursor.step.range));
     reads.push_back(Launch(
         links_.client.ReadOwed(table_, cursor.step.range.group, options.After(cursor.step.after))));
     if (retry || reads.size() == kStepGroups) break;

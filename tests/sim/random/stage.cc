@@ -9,7 +9,7 @@
 namespace fastpath::sim::mix {
 namespace {
 
-constexpr uint32_t kReleasedVersions[] = {5, 12, 19, 25};
+constexpr uint32_t kReleasedVersions[] = {5, 12, 19, 25, 26};
 constexpr size_t kSharedHosts = 3;
 constexpr Micros kSlowPace = 8;  // Such rounds outlast the generations of sessions and answers.
 
@@ -121,6 +121,7 @@ void Stage::DrawLimits(Scenario& scenario, bool is_home) {
     if (again.OneIn(3)) options.limits.snapshots_out = 1 + again.Below(2);
     if (again.OneIn(3)) options.limits.snapshot_window = 1;
     if (again.OneIn(3)) options.journal_time_every = kSecond;
+    options.limits.follow_key_share = !again.OneIn(3);
   };
 }
 
