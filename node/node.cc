@@ -15,6 +15,8 @@
 #include "node/shard/log_progress.h"
 #include "partition/catalog/catalog.h"
 #include "partition/commands/command_version.h"
+#include "partition/meta/meta.h"
+#include "partition/placement/growth.h"
 #include "partition/protocol/map.h"
 #include "partition/state_machine.h"
 #include "storage/applied_rows.h"
@@ -75,6 +77,7 @@ Reporter::Rider Node::MakeRider() {
   const auto fill = [this](peer::Report& report) {
     region_watch_->Fill(report);
     settings_.Fill(report);
+    report.set_busy_percent(health_->headroom().busy_percent());
     HazardWatch::Fill(hazards_.Send(directory_->Base()), report);
   };
   const auto answered = [this](const peer::ReportResult& result) {
@@ -359,7 +362,12 @@ void Node::Bootstrap() {
   identity_.cluster_id = RandomId(*ports_.random);
   identity_.node = 1;
   self_.set_id(1);
-  api::Map map = InitialMap(options_.groups);
+  // A held cluster may go back to programs without the rule, and the old layout cannot split.
+  const bool grows = !options_.groups && options_.held_version == 0 && !options_.old_index_layout &&
+                     options_.command_version >= partition::kGrowthVersion;
+  const auto groups = static_cast<uint32_t>(
+      options_.groups.value_or(grows ? placement::kFirstGroups : placement::kFixedGroups));
+  api::Map map = InitialMap(groups);
   map.set_cluster_id(identity_.cluster_id);
   if (options_.command_version >= partition::kMigrationVersion && !options_.old_index_layout) {
     map.set_splits(api::SPLITS_ON);
@@ -374,12 +382,13 @@ void Node::Bootstrap() {
   storage::WriteBatch batch;
   const auto stamp = static_cast<partition::Stamp>(ports_.clock->Wall());
   partition::BootstrapMeta(map, stamp, batch, options_.command_version);
+  if (grows) partition::Meta::PutGrows(batch);
   for (const api::GroupDescriptor& group : map.groups()) {
     if (group.group() != raft::kMetaGroup)
       partition::BootstrapGroup(group, stamp, batch, options_.command_version);
   }
   PutIdentity(identity_, batch);
-  spdlog::info("cluster_created cluster={} groups={}", Hex(identity_.cluster_id), options_.groups);
+  spdlog::info("cluster_created cluster={} groups={}", Hex(identity_.cluster_id), groups);
   // One flushed batch, so a crash leaves a whole cluster or none. Recovery
   // starts the groups' logs after this state.
   Store(std::move(batch), [this] { Recover(); });

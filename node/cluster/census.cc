@@ -47,6 +47,7 @@ bool Census::Take(const peer::Report& report) {
   const OfNode before = std::exchange(
       node, {now, report.zone(), report.node().host(), report.resting(), report.slow()});
   node.returning_until = returns ? now + kReturning_us : before.returning_until;
+  node.busy_percent = report.busy_percent();
   node.served.assign(report.served().begin(), report.served().end());
   for (const raft::GroupId id : before.led) {
     if (groups_[id].leader == from) groups_[id].leader = 0;
@@ -161,7 +162,8 @@ placement::Node Census::Describe(const api::Node& node, const partition::StateMa
           .resting = nodes_.at(id).resting,
           .slow = nodes_.at(id).slow,
           .returning = env_.clock->Monotonic() < nodes_.at(id).returning_until,
-          .no_leaders = settings.no_leaders()};
+          .no_leaders = settings.no_leaders(),
+          .busy_percent = nodes_.at(id).busy_percent};
 }
 
 placement::Group Census::Describe(const api::GroupDescriptor& descriptor,

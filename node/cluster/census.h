@@ -58,6 +58,7 @@ class Census {
     bool resting = false;
     bool slow = false;
     Micros returning_until = 0;
+    uint32_t busy_percent = 0;
     std::vector<raft::GroupId> led;
     std::vector<peer::GroupLoad> served;
   };

@@ -75,7 +75,10 @@ command::PlanSplits StepOf(const api::ClusterRequest::Split& split) {
 }  // namespace
 
 Splitter::Splitter(const Environment& environment, const Census* census, std::function<void()> wake)
-    : env_(environment), census_(census), wake_(std::move(wake)) {}
+    : env_(environment),
+      census_(census),
+      wake_(std::move(wake)),
+      growth_(environment.options->split.lasting_s) {}
 
 // -------------------------------------------------------------------- reports
 
@@ -272,6 +275,7 @@ void Splitter::Plan(Replica& meta) {
       --turns;
     }
   }
+  if (rows.grows) growth_.Judge(census_->LayoutOf(*meta.machine()), candidates);
   const SplitOptions& options = env_.options->split;
   placement::SplitPlan plan =
       placement::PlanSplits(candidates, options.limits, RoomForGroups(*meta.machine()), turns);
@@ -385,6 +389,15 @@ void Splitter::Describe(const Replica& meta, api::ClusterResult& result) const {
   if (unforced) status.set_waits_for(unforced->message);
   if (RoomForGroups(state) == 0) {
     status.set_waits_for(absl::StrCat(model::kClusterLimitWords, kDataGroupLimit, " groups"));
+  }
+  // Added nodes may need several rounds of splits, and the cluster does not rest between them.
+  const auto too_wide = [this](const api::GroupDescriptor& group) {
+    return group.group() != raft::kMetaGroup &&
+           growth_.TooWide(group.last_bucket() - group.first_bucket() + 1);
+  };
+  if (!status.manual() && status.waits_for().empty() &&
+      std::ranges::any_of(state.map().groups(), too_wide)) {
+    result.set_settled(false);
   }
   for (const auto& [number, order] : state.placement().splits) {
     api::SplitsStatus::Pending& pending = *status.add_pending();

@@ -15,6 +15,7 @@
 #include "node/cluster/census.h"
 #include "node/environment/lifetime.h"
 #include "node/replica/replica.h"
+#include "partition/placement/growth.h"
 #include "partition/placement/splits.h"
 
 namespace fastpath::node {
@@ -67,6 +68,7 @@ class Splitter {
   const Environment env_;
   const Census* const census_;
   const std::function<void()> wake_;
+  placement::Growth growth_;
   std::map<raft::GroupId, Heat> heat_;
   std::map<uint32_t, Asked> asked_;  // By the id that splits.
   std::vector<api::SplitsStatus::Unsplit> unsplit_;

@@ -7,6 +7,7 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <cmath>
+#include <optional>
 #include <sstream>
 #include <type_traits>
 #include <utility>
@@ -285,6 +286,10 @@ void AddFlagOfKey(const ConfigKey& key, CLI::App& app) {
                          std::is_same_v<T, std::vector<std::string>>) {
       FASTPATH_CHECK(key.scale == 1, "the value of a flag is not scaled");
       app.add_option(key.flag, *field, help)->envname(key.variable);
+    } else if constexpr (std::is_same_v<T, std::optional<uint64_t>>) {
+      FASTPATH_CHECK(key.scale == 1, "the value of a flag is not scaled");
+      const auto store = [field](const uint32_t& number) { *field = number; };
+      app.add_option_function<uint32_t>(key.flag, store, help)->envname(key.variable);
     } else {
       FASTPATH_CHECK(false, "a key of this type cannot have a flag");
     }
@@ -324,7 +329,8 @@ absl::Status CompleteConfig(Config& config) {
   }
   if (absl::Status read = ReadPeerKeys(config.node.region); !read.ok()) return read;
   // A key's range applies only to the file, and these two numbers may come from flags.
-  if (config.node.groups == 0 || config.node.groups > kDataGroupLimit) {
+  const uint64_t groups = config.node.groups.value_or(1);
+  if (groups == 0 || groups > kDataGroupLimit) {
     return absl::InvalidArgumentError(absl::StrCat("groups: must be from 1 to ", kDataGroupLimit));
   }
   if (config.node.replication_factor == 0 || config.node.replication_factor > kReplicasLimit) {

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -70,6 +71,8 @@ struct SplitOptions {
   uint32_t window_s = 30;  // Reads and writes are averaged over so long.
   // A call that cannot follow splits postpones them for at least so long.
   Micros postpone = 600'000'000;
+  // Strain or added nodes must last so long before groups split for them. Tests lower it.
+  uint32_t lasting_s = 600;
 };
 
 // Another cluster with which this one may share global tables.
@@ -106,8 +109,9 @@ struct NodeOptions {
   std::string http_advertise;
   std::vector<std::string> seeds;  // Peer addresses of nodes to join.
   bool bootstrap = false;          // Create a cluster if no seed is in one. Implied without seeds.
-  uint32_t groups = 16;            // A new cluster starts with so many data groups.
-  bool old_index_layout = false;   // A new cluster starts as if an earlier version had made it.
+  // A new cluster starts with so many data groups. Nothing: it chooses (placement/growth.h).
+  std::optional<uint64_t> groups = 16;
+  bool old_index_layout = false;  // A new cluster starts as if an earlier version had made it.
   uint32_t replication_factor = 3;
   std::string host;     // The machine. Empty: not known. See io/machine.h for its default.
   uint64_t volume = 0;  // As in api::StatusResult.

@@ -21,7 +21,15 @@ Replica* Headroom::OnlyGroup() const {
   return buckets.first == 0 && buckets.last == UINT16_MAX ? replica : nullptr;
 }
 
+void Headroom::MeasureWork(Micros now) {
+  if (!processor_time_ || now - work_.began < kHeadroomSpan_us) return;
+  const Span ended = std::exchange(work_, {now, processor_time_()});
+  busy_percent_ =
+      static_cast<uint32_t>(100 * (work_.processor_us - ended.processor_us) / (now - ended.began));
+}
+
 void Headroom::Tick(Micros now) {
+  MeasureWork(now);
   if (std::exchange(refusals_, env_.metrics->limit_refusals) != env_.metrics->limit_refusals)
     limited_until_ = now + kLimitWarning_us;
   Replica* replica = OnlyGroup();

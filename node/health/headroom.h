@@ -1,4 +1,5 @@
 // Warns when a group's limit slows callers, and before a cluster outgrows its only data group.
+// It also measures the thread's work for the rule of splits.
 //
 // Threads: the shard's executor. The constructor's arguments outlive it.
 #pragma once
@@ -22,6 +23,7 @@ class Headroom {
   void Describe(api::StatusResult& status) const;
   bool limited() const { return env_.clock->Monotonic() < limited_until_; }
   bool outgrown() const { return !outgrown_.empty(); }
+  uint32_t busy_percent() const { return busy_percent_; }  // In the last whole span.
 
  private:
   struct Span {
@@ -31,6 +33,7 @@ class Headroom {
     int behind = 0;  // Ticks at which committed entries were not applied yet.
   };
 
+  void MeasureWork(Micros now);
   Replica* OnlyGroup() const;
   std::string JudgeSpan(const Replica& replica, const Span& span);
 
@@ -39,7 +42,9 @@ class Headroom {
   const std::function<Micros()> processor_time_;
   uint64_t refusals_ = 0;
   Micros limited_until_ = 0;
+  Span work_;  // Unlike the next, it runs on every node.
   Span span_;
+  uint32_t busy_percent_ = 0;
   int busy_spans_ = 0;  // In a row, like the next.
   int waiting_spans_ = 0;
   std::string outgrown_;  // The reason.

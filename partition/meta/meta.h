@@ -19,6 +19,7 @@
 //   order     := 0x0F group:u32be u8(format = 1) api.SplitOrder
 //   postponed := 0x10 call        u8(format = 1) api.Postponement
 //   0x11: memos.h
+//   grows     := 0x12             u8(format = 1)
 //
 // Never-change. Ids come from counters and are never reused. A repeated request for the same group
 // and node gets the same replica id while the group's epoch in the map is unchanged. The group's
@@ -90,6 +91,8 @@ class Meta {
   // Restores one row while the group loads. DataLoss: the row is malformed.
   absl::Status Restore(std::string_view suffix, std::string_view value);
   void PutAll(storage::WriteBatch& batch) const;
+  // Adds PlacementRows::grows to the first rows of a cluster. No command changes it.
+  static void PutGrows(storage::WriteBatch& batch);
   // Turns the rows of this state into those of a new cluster with `map`, after a lost majority.
   // Only the memos and the rows of nodes and groups go. No space up to `used` is issued again.
   void PutAsNewCluster(const api::Map& map, storage::SpaceId used,

@@ -23,7 +23,8 @@ enum class Row : uint8_t {
   kTablesHeld = 10,
   kSplits = 14,
   kSplitOrder = 15,
-  kPostponement = 16
+  kPostponement = 16,
+  kGrows = 18
 };
 constexpr char kMetaFormat = 1;
 constexpr size_t kIdBytes = 4;
@@ -180,6 +181,10 @@ void Meta::PutSplits(storage::WriteBatch& batch) const {
                                                   static_cast<char>(migration_forced_)});
 }
 
+void Meta::PutGrows(storage::WriteBatch& batch) {
+  batch.Put(RowKey(Row::kGrows, {}), std::string(1, kMetaFormat));
+}
+
 void Meta::PutAll(storage::WriteBatch& batch) const {
   PutCounters(batch);
   PutSplits(batch);
@@ -250,6 +255,9 @@ absl::Status Meta::Restore(std::string_view suffix, std::string_view value) {
       return RestorePostponement(value);
     case Row::kTablesHeld:
       placement_.tables_held = true;
+      return absl::OkStatus();
+    case Row::kGrows:
+      placement_.grows = true;
       return absl::OkStatus();
     case Row::kPaused:
       placement_.paused = true;

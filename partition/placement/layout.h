@@ -32,6 +32,8 @@ struct Node {
   bool returning = false;  // It was silent a moment ago, so `leader_zones` gives it no leaders yet.
   bool no_leaders = false;  // By an operator's order.
 
+  uint32_t busy_percent = 0;  // Its logic thread has lately worked for so much of the time.
+
   bool leaving() const { return state != api::NodeSettings::SERVING; }
   bool takes_replicas() const { return live && !unfit && !leaving(); }
   bool takes_leaders() const { return takes_replicas() && !resting && !sheds_leaders(); }

@@ -18,6 +18,8 @@ inline constexpr int kRemovedNodesLimit = 1000;
 // These two are part of command version 17.
 inline constexpr size_t kPostponementsLimit = 32;
 inline constexpr size_t kPostponementLimitBytes = 2048;
+// A cluster that is founded at this command version or later can have `grows`.
+inline constexpr uint32_t kGrowthVersion = 27;
 
 struct PlacementRows {
   std::map<uint32_t, api::NodeSettings> nodes;  // A node that is absent serves, and has no zone.
@@ -26,6 +28,7 @@ struct PlacementRows {
   std::map<std::string, api::Postponement> postponements;  // By call. Some may have ended.
   bool paused = false;
   bool tables_held = false;  // No table is created or deleted.
+  bool grows = false;        // The cluster was founded with the rule in growth.h.
 
   api::NodeSettings SettingsOf(uint32_t node) const {
     const auto found = nodes.find(node);

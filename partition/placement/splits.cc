@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <optional>
 
 namespace fastpath::placement {
 namespace {
@@ -15,6 +16,10 @@ double Urgency(const Measure& measure, uint64_t limit) {
   return static_cast<double>(divisible) / static_cast<double>(limit);
 }
 
+bool ReachesByOneKey(const Measure& measure, uint64_t limit) {
+  return measure.total >= limit && Urgency(measure, limit) < 1;
+}
+
 struct DueSplit {
   double urgency = 0;  // The split is due from 1 on.
   api::SplitOrder::Reason reason = api::SplitOrder::SIZE;
@@ -22,18 +27,25 @@ struct DueSplit {
 };
 
 DueSplit DueSplitOf(const SplitCandidate& group, const SplitLimits& limits) {
-  const double size = Urgency(group.bytes, limits.bytes);
-  const double heat = std::max(Urgency(group.reads, limits.reads_per_second),
-                               Urgency(group.writes, limits.writes_per_second));
+  const auto of_rate = [&group](const Measure& rate, const std::optional<uint64_t>& set,
+                                uint64_t usual) {
+    return set || group.default_rates ? Urgency(rate, set.value_or(usual)) : 0.0;
+  };
+  const double size = std::max(Urgency(group.bytes, limits.bytes), group.too_wide ? 1.0 : 0.0);
+  const double heat =
+      std::max({of_rate(group.reads, limits.reads_per_second, kDefaultSplitReads),
+                of_rate(group.writes, limits.writes_per_second, kDefaultSplitWrites),
+                group.strained ? 1.0 : 0.0});
   return {std::max(size, heat), size >= heat ? api::SplitOrder::SIZE : api::SplitOrder::HEAT,
           group.id};
 }
 
 std::vector<Unsplit::Cause> WhyUnsplit(const SplitCandidate& group, const SplitLimits& limits,
                                        bool due, size_t room) {
-  const bool large = group.bytes.total >= limits.bytes;
-  const bool hot = group.reads.total >= limits.reads_per_second ||
-                   group.writes.total >= limits.writes_per_second;
+  const bool large = ReachesByOneKey(group.bytes, limits.bytes);
+  const bool hot =
+      ReachesByOneKey(group.reads, limits.reads_per_second.value_or(kDefaultSplitReads)) ||
+      ReachesByOneKey(group.writes, limits.writes_per_second.value_or(kDefaultSplitWrites));
   if (due && group.buckets < 2) return {Unsplit::ONE_BUCKET};
   if (due && room == 0) return {Unsplit::GROUP_LIMIT};
   std::vector<Unsplit::Cause> causes;

@@ -7,17 +7,21 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <vector>
 
 #include "partition/api.pb.h"
 
 namespace fastpath::placement {
 
+inline constexpr uint64_t kDefaultSplitReads = 50'000;
+inline constexpr uint64_t kDefaultSplitWrites = 10'000;
+
 // A group splits when it reaches one of these. None is 0.
 struct SplitLimits {
   uint64_t bytes = uint64_t{16} << 30;
-  uint64_t reads_per_second = 50'000;
-  uint64_t writes_per_second = 10'000;
+  std::optional<uint64_t> reads_per_second;
+  std::optional<uint64_t> writes_per_second;
 };
 
 // A group's bytes, or its reads or writes in a second.
@@ -34,6 +38,10 @@ struct SplitCandidate {
   Measure bytes;
   Measure reads;  // Those of followers count too.
   Measure writes;
+  // Only the rule in growth.h changes these three.
+  bool default_rates = true;  // False: a rate that is not set does not split the group.
+  bool too_wide = false;      // It has too many of the keys for the nodes to get even shares.
+  bool strained = false;      // Its leader has long been busy, and a split can relieve it.
 };
 
 struct SplitPlan {

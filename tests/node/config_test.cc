@@ -110,6 +110,7 @@ TEST(Config, FlagsOverrideTheFile) {
   ASSERT_FALSE(line.exit_code) << line.output;
   EXPECT_EQ(line.config.data, "/from-flag");
   EXPECT_EQ(line.config.node.groups, 3u);
+  EXPECT_EQ(Parse({"--config", path.c_str(), "--groups", "5"}).config.node.groups, 5u);
 }
 
 // If the folder were ignored, the node would create a cluster of its own.

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "partition/commands/command_version.h"
+#include "partition/placement/growth.h"
 
 namespace fastpath::sim::mix {
 namespace {
@@ -110,12 +111,22 @@ void Stage::DrawLimits(Scenario& scenario, bool is_home) {
     scenario.fault_max += 3 * kSecond;
   }
   if (plan.Has("short-journals")) scenario.stream_bytes = 4 << 10;
-  scenario.configure = [this, dice, is_home, named = scenario.configure](
+  // Such a cluster also splits by itself when its spare nodes join.
+  const bool grows = is_home && plan.Has("grow") && plan.Has("split") && !plan.Has("upgrade") &&
+                     !plan.Has("global") && !scenario.old_index_layout &&
+                     scenario.replication_factor == 3;
+  if (grows) {
+    scenario.groups = placement::kFirstGroups;
+    scenario.split.lasting_s = 1;
+    scenario.split.postpone = kSecond;
+  }
+  scenario.configure = [this, dice, is_home, grows, named = scenario.configure](
                            size_t node, node::NodeOptions& options) {
     testing::SimRandom again = dice;
     if (plan.Has("global")) named(node, options);
     if (is_home) options.command_version = programs[node];
     if (is_home && !hosts.empty()) options.host = hosts[node];
+    if (grows) options.groups.reset();
     if (is_home) options.suspects = suspects;
     if (again.OneIn(3)) options.limits.snapshots_in = 1 + again.Below(2);
     if (again.OneIn(3)) options.limits.snapshots_out = 1 + again.Below(2);
