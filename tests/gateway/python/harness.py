@@ -76,6 +76,7 @@ class Cluster(support.Cluster):
             shutil.rmtree(self.data, ignore_errors=True)
 
 
+MANY_GROUPS = ("--groups", "16")  # Most transactions, batches and pages then span groups.
 _cluster = None
 
 
@@ -83,7 +84,7 @@ def cluster(nodes=NODES):
     """The first call starts the cluster and decides its size."""
     global _cluster
     if _cluster is None:
-        _cluster = Cluster(nodes)
+        _cluster = Cluster(nodes, *MANY_GROUPS)
     return _cluster
 
 

@@ -27,7 +27,7 @@ class UpgradingCluster(harness.Cluster):
         self.release = release
         self.client_ports: list[Port] = []
         self._scripts = tempfile.TemporaryDirectory(dir=pathlib.Path.cwd())
-        super().__init__(harness.NODES)
+        super().__init__(harness.NODES, *harness.MANY_GROUPS)
 
     def start(self) -> None:
         if not self.client_ports:

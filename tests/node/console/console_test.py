@@ -100,7 +100,7 @@ class Console(WithNodes):
         flags = ["--admin-key-file", key, "--require-keys", "--tls-mode=accept", "--tls-ca", self.folder / "ca.crt",
                  "--backup-folder", self.folder / "backups", "--config", self.folder / "node.toml",
                  "--tls-cert", self.folder / "node.crt", "--tls-key", self.folder / "node.key"]
-        first = self.start("1", "--zone=rack-1", *flags)
+        first = self.start("1", "--groups=16", "--zone=rack-1", *flags)
         others = [self.start(name, f"--zone=rack-{name}", f"--seed=127.0.0.1:{first.port + 1}", *flags) for name in "23"]
         self.assertIn("MissingAuthenticationToken", call(first)[1])
         back_up_a_deleted_table(first, key)
