@@ -261,7 +261,8 @@ start_node() {
   # Only the first start of node 1 creates a cluster. Later it joins the others like every node, also if
   # its data was lost.
   if [[ $i == 1 && $formed == no ]]; then
-    arguments+=(--bootstrap --groups "$groups")
+    arguments+=(--bootstrap)
+    [[ $groups == automatic ]] || arguments+=(--groups "$groups")
   elif ((nodes > 1)); then
     for ((j = 1; j <= nodes; j++)); do
       ((j == i)) || arguments+=(--seed "127.0.0.1:$(peer_port "$j")")

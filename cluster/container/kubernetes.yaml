@@ -130,8 +130,8 @@ spec:
           env:
             # These first pods keep their replicas when they stop. Never scale below this number.
             - {name: PERMANENT_PODS, value: "3"}
-            # The cluster starts with so many groups. They split as it grows.
-            - {name: DATA_GROUPS, value: "16"}
+            # The cluster starts with so many groups. If this is empty, it starts with two and splits them as it grows.
+            - {name: DATA_GROUPS, value: ""}
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
             - {name: NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
@@ -154,7 +154,7 @@ spec:
               if [ -e "$DATA/DRAINED" ]; then
                 (until fastpath cluster add --no-wait "`own_id`"; do sleep 1; done; rm "$DATA/DRAINED") &
               fi
-              if [ "$POD" = fastpath-0 ]; then set -- --bootstrap --groups "$DATA_GROUPS"; fi
+              if [ "$POD" = fastpath-0 ]; then set -- --bootstrap ${DATA_GROUPS:+--groups "$DATA_GROUPS"}; fi
               case $POD_IP in *:*) all='[::]' ;; *) all=0.0.0.0 ;; esac
               ip=${LISTEN_IP:-$all}
               exec fastpathd "$@" --config "$CONFIG" --data "$DATA" --host "$MACHINE" ${ZONE:+--zone "$ZONE"} \

@@ -110,7 +110,7 @@ struct NodeOptions {
   std::vector<std::string> seeds;  // Peer addresses of nodes to join.
   bool bootstrap = false;          // Create a cluster if no seed is in one. Implied without seeds.
   // A new cluster starts with so many data groups. Nothing: it chooses (placement/growth.h).
-  std::optional<uint64_t> groups = 16;
+  std::optional<uint64_t> groups;
   bool old_index_layout = false;  // A new cluster starts as if an earlier version had made it.
   uint32_t replication_factor = 3;
   std::string host;     // The machine. Empty: not known. See io/machine.h for its default.

@@ -38,6 +38,7 @@ records=$(wc -l <.build/packages.jsonl)
 said() { grep -qE -- "$1" "$work/out" || fail "the walk-through did not say: $1"; }
 said "imported $(sed -E ':a; s/([0-9])([0-9]{3})($|,)/\1,\2\3/; ta' <<<"$records") items"
 said '^cmake --build --preset release .* fastpathd fastpath$'
+said '3 nodes, automatic groups'
 said '^read units: '
 said 'refused, and nothing changed'
 said '"stock": ?2'

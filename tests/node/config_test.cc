@@ -111,6 +111,7 @@ TEST(Config, FlagsOverrideTheFile) {
   EXPECT_EQ(line.config.data, "/from-flag");
   EXPECT_EQ(line.config.node.groups, 3u);
   EXPECT_EQ(Parse({"--config", path.c_str(), "--groups", "5"}).config.node.groups, 5u);
+  EXPECT_FALSE(Parse({"--data", "/d"}).config.node.groups.has_value());
 }
 
 // If the folder were ignored, the node would create a cluster of its own.

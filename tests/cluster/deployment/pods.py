@@ -55,7 +55,7 @@ class Pod:
                   "spec.nodeName": f"machine-of-{self.name}", "metadata.labels['topology.kubernetes.io/zone']": self.zone}
         variables = {}
         for variable in CONTAINER["env"]:
-            value = variable.get("value") or fields[variable["valueFrom"]["fieldRef"]["fieldPath"]]
+            value = variable["value"] if "value" in variable else fields[variable["valueFrom"]["fieldRef"]["fieldPath"]]
             if value.startswith("/"):
                 [mount] = [mount for mount in CONTAINER["volumeMounts"] if value.startswith(mount["mountPath"])]
                 value = value.replace(mount["mountPath"], str(self.folder / mount["name"]))

@@ -13,6 +13,7 @@ step 'a node'
   fail "$(cat "$work/up.log")"
 metrics $((port + 2)) >"$work/shown"
 grep -qx fastpath_client_connections "$work/shown" || fail 'the node shows no metrics'
+expect_said ' 3 groups' "$bin/fastpath" --endpoints "127.0.0.1:$port" cluster wait --nodes 1 # By default two, and meta.
 
 step 'a pair, whose PostgreSQL is down'
 cat >"$work/pair.toml" <<TOML
