@@ -14,7 +14,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     return 0;
   }
   if (node::Validate(config).ok()) {
-    FUZZ_CHECK(config.node.groups >= 1 && config.node.replication_factor >= 1);
+    FUZZ_CHECK(config.node.groups.value_or(1) >= 1 && config.node.replication_factor >= 1);
     FUZZ_CHECK(config.node.raft.election_timeout_min <= config.node.raft.election_timeout_max);
   }
   return 0;
