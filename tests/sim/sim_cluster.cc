@@ -27,6 +27,7 @@ struct Running {
   std::unique_ptr<storage::Engine> engine;
   std::unique_ptr<node::Node> node;
   std::shared_ptr<void> companion;
+  Micros worked_us = 0;
   bool ready = false;
   bool frozen = false;
 };
@@ -166,7 +167,8 @@ void SimCluster::Start(size_t number) {
       OptionsFor(number),
       node::Ports{&machine.clock, &running.random, &running.executor, running.client_network.get(),
                   running.peer_network.get(), running.disk.get(), running.engine.get(),
-                  /*secrets=*/nullptr, &*machine.volume},
+                  /*secrets=*/nullptr, &*machine.volume, /*regions=*/nullptr,
+                  [&running] { return running.worked_us; }},
       node::Node::Callbacks{.ready =
                                 [this, number, &running] {
                                   running.ready = true;
@@ -186,6 +188,10 @@ void SimCluster::Accompany(Companion make) {
   for (size_t node = 0; node < size(); ++node) {
     if (up(node) && machines_[node]->running->ready) MakeCompanion(node);
   }
+}
+
+void SimCluster::AddWork(size_t node, Micros worked) {
+  machines_[node]->running->worked_us += worked;
 }
 
 void SimCluster::MakeCompanion(size_t node) {

@@ -93,6 +93,8 @@ class SimCluster {
   void Isolate(size_t node);
   // Added to every disk operation that syncs; 0 ends it.
   void SlowDisk(size_t node, Micros extra);
+  // Adds to the processor time of the node's thread, which otherwise takes none. It must be up.
+  void AddWork(size_t node, Micros worked);
   void SetClock(size_t node, Micros wall_offset);
   void SetAllClocks(Micros wall_offset);
   // The monotonic clock runs fast or slow from now on; 0 ends it.

@@ -187,6 +187,28 @@ TEST(GrowingCluster, AShortLoadSplitsNothingAndALastingOneDoes) {
   ExpectNoProblems(fleet);
 }
 
+TEST(GrowingCluster, ANodeMeasuresItsRecentWorkAndReportsIt) {
+  Fleet fleet(WithoutGroups(3, /*lasting_s=*/3), 3);
+  fleet.RunFor(10 * kSecond);
+  fleet.Settle(3);
+  // The reads begin after two spans of the measurement, so that one of them is whole.
+  const auto groups_after_working = [&fleet](Micros percent) {
+    const Micros reads_from = fleet.loop().Now() + 62 * kSecond;
+    for (int key = 0; fleet.loop().Now() < reads_from + 10 * kSecond; ++key) {
+      const Micros began = fleet.loop().Now();
+      if (began >= reads_from) GetOnce(fleet, absl::StrCat("key", key));
+      fleet.RunFor(kSecond / 500);
+      if (const auto leader = fleet.cluster().LeaderOf(1))
+        fleet.cluster().AddWork(*leader, (fleet.loop().Now() - began) * percent / 100);
+    }
+    fleet.RunFor(5 * kSecond);
+    return fleet.DataGroups().size();
+  };
+  EXPECT_EQ(groups_after_working(65), 2u);
+  EXPECT_GT(groups_after_working(75), 2u);
+  ExpectNoProblems(fleet);
+}
+
 TEST(GrowingCluster, AGivenNumberOfGroupsIgnoresTheNodes) {
   Scenario scenario = Roomy(/*seed=*/1, /*groups=*/2, /*nodes=*/6);
   scenario.split.lasting_s = 1;
