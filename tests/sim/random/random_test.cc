@@ -23,7 +23,7 @@ const Plan kMeetings[] = {
     {1, {"items", "power-cut", "power-cut-all"}},
     {1, {"counters", "crash-leader", "isolate", "lossy", "reset"}},
     {1, {"transactions", "grow", "upgrade", "split", "move", "lost-disk", "crash", "isolate"}},
-    {2, {"transactions", "grow", "split", "crash"}},
+    {2, {"transactions", "grow", "split", "crash", "recover"}},
     {1, {"items", "stretched", "zone-loss", "split", "crash", "flap"}},
     {1, {"sdk-calls", "freeze", "firewall"}},
     {1, {"readers", "serializable", "sdk-retries", "budgets", "rollback", "recover"}},

@@ -112,6 +112,7 @@ class Recovery final : public Snapshots {
 
   std::optional<Disaster> Befall() override {
     if (images_.empty()) return std::nullopt;
+    const bool grew = HasAutomaticGroups();
     stage_.region().Destroy();
     const size_t first = AnyMachine();
     size_t count = random_.OneIn(2) ? 1 : images_.size();
@@ -119,6 +120,7 @@ class Recovery final : public Snapshots {
       Require(count < images_.size(), status.ToString());
     }
     Restart();
+    Require(HasAutomaticGroups() == grew, "the recovered cluster has another rule for splits");
     uint64_t kept = UINT64_MAX;
     for (size_t i = 0; i < count; ++i)
       kept = std::min(kept, applied_[(first + i) % images_.size()]);
@@ -126,6 +128,16 @@ class Recovery final : public Snapshots {
   }
 
  private:
+  bool HasAutomaticGroups() {
+    for (size_t i = 0; i < cluster().size(); ++i) {
+      if (!cluster().built(i)) continue;
+      const auto* meta = cluster().process(i)->shard().Find(kMetaGroup);
+      if (meta != nullptr && meta->machine() != nullptr && meta->machine()->placement().grows)
+        return true;
+    }
+    return false;
+  }
+
   absl::Status Recover(size_t first, size_t count) {
     recover::Survivors survivors;
     for (size_t i = 0; i < count; ++i) {
