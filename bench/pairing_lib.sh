@@ -13,7 +13,7 @@ results=$(mktemp -d)
 trap '"$root/cluster/down" --data "$data" --wipe >&2; rm -r "$results"' EXIT
 trap 'exit 130' INT TERM
 
-up() { "$root/cluster/up" --manual-splits --with-postgres --data "$data" --base-port "$base_port" --bin "$bin" >/dev/null; }
+up() { "$root/cluster/up" --manual-splits --groups 16 --with-postgres --data "$data" --base-port "$base_port" --bin "$bin" >/dev/null; }
 become_load() { # Replaces this shell.
   PGPASSFILE=$data/postgres.pass exec "$bin/fastpath-bench-pairing" \
     --postgres "host=127.0.0.1 port=$(pg_port) user=fastpath dbname=shop" \

@@ -38,7 +38,7 @@ class Cluster:
     def running(self, nodes: int) -> Iterator[None]:
         try:
             subprocess.run([SCRIPTS / "up", "--data", self.data, "--bin", self.programs, "--base-port", str(self.port),
-                            "--nodes", str(nodes)], check=True, stdout=subprocess.DEVNULL)
+                            "--groups", "16", "--nodes", str(nodes)], check=True, stdout=subprocess.DEVNULL)
             yield
         finally:
             subprocess.run([SCRIPTS / "down", "--data", self.data], check=False, stdout=subprocess.DEVNULL)
