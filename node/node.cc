@@ -365,8 +365,10 @@ void Node::Bootstrap() {
   // A held cluster may go back to programs without the rule, and the old layout cannot split.
   const bool grows = !options_.groups && options_.held_version == 0 && !options_.old_index_layout &&
                      options_.command_version >= partition::kGrowthVersion;
+  // A region with peers would split for its first global table.
+  const bool few = grows && options_.region.peers.empty();
   const auto groups = static_cast<uint32_t>(
-      options_.groups.value_or(grows ? placement::kFirstGroups : placement::kFixedGroups));
+      options_.groups.value_or(few ? placement::kFirstGroups : placement::kFixedGroups));
   api::Map map = InitialMap(groups);
   map.set_cluster_id(identity_.cluster_id);
   if (options_.command_version >= partition::kMigrationVersion && !options_.old_index_layout) {

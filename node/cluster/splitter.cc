@@ -275,7 +275,11 @@ void Splitter::Plan(Replica& meta) {
       --turns;
     }
   }
-  if (rows.grows) growth_.Judge(census_->LayoutOf(*meta.machine()), candidates);
+  if (rows.grows) {
+    growth_.set_has_global_table(
+        std::ranges::any_of(meta.machine()->map().tables(), &api::Table::has_regions));
+    growth_.Judge(census_->LayoutOf(*meta.machine()), candidates);
+  }
   const SplitOptions& options = env_.options->split;
   placement::SplitPlan plan =
       placement::PlanSplits(candidates, options.limits, RoomForGroups(*meta.machine()), turns);

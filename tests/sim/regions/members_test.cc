@@ -535,5 +535,29 @@ TEST_F(RegionMembers, VerifyGivesNoVerdictWithoutAllRegionsAndLinks) {
   ExpectRefusal(east().AskMeta(AboutRegions("verify { after: 'x' }")), api::INVALID, "`after`");
 }
 
+// West is founded with its peer, and east learns of its own later.
+TEST_F(RegionMembers, AutomaticGroupsAreSixteenForAGlobalTable) {
+  const auto alone = std::make_shared<bool>(true);
+  const Shape automatic = Configured([alone](auto& options) {
+    options.groups.reset();
+    options.split.manual = false;
+    if (*alone && options.region.name == "east") options.region.peers.clear();
+  });
+  Make(1, {automatic, automatic});
+  EXPECT_EQ(west().Map().groups_size(), 1 + 16);
+  *alone = false;
+  east().Restart();
+  east().CreateTable(Things());
+  RunFor(10 * kSecond);
+  EXPECT_EQ(east().Map().groups_size(), 1 + 2);
+  Writer writer(east(), /*one_key=*/false);
+  world().Join(kTable, east(), west());
+  EXPECT_TRUE(world().WaitFor([this] { return east().Map().groups_size() == 1 + 16; }));
+  writer.Stop(world());
+  RunFor(10 * kSecond);
+  EXPECT_EQ(east().Map().groups_size(), 1 + 16);
+  EXPECT_EQ(world().AwaitEqual(kTable).size(), writer.written.size());
+}
+
 }  // namespace
 }  // namespace fastpath::sim
