@@ -299,6 +299,7 @@ absl::Status Mappings::LookLocked() {
     entry->judged = status.ok();
   }
   for (Entry& entry : entries_) NoteCleanLook(entry);
+  SaveKnownRows();
   Tell();
   for (Entry& entry : entries_) SaveTruncation(entry).IgnoreError();  // The next look tries again.
   return status;

@@ -224,6 +224,7 @@ class Mappings {
   absl::Status CloseGap(MappingRecord& record) const;
   void AdvanceKnownRows(Entry& entry);
   void NoteCleanLook(Entry& entry);  // Also requires look_mutex_.
+  void SaveKnownRows();
   absl::Status Stop(Entry& entry, const Hazard& problem);
   // Begins a copy that has all commits up to `at`. `why` is empty for the first one.
   // It is blind if the record has `doubts_drafts`.
@@ -271,6 +272,8 @@ class Mappings {
   std::map<std::string, std::pair<size_t, Clock::time_point>> sweeping_;
   bool begins_new_pair_ = false;
   Clock::time_point refreshed_{};
+  std::map<std::string, uint32_t> known_saved_;
+  Clock::time_point known_saved_at_{};
   SharedTables shared_;
   RecoverableTables recoverable_{records_};
   Preparations preparations_{client_, [this](const api::Table&) { return CheckModes(); }};

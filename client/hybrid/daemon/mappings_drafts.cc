@@ -56,6 +56,19 @@ void Mappings::NoteCleanLook(Entry& entry) {
   if (!entry.clean_look) entry.clean_look = CleanLook{survey_.oldest_open(), looked_at_};
 }
 
+void Mappings::SaveKnownRows() {
+  constexpr std::chrono::milliseconds kSaveKnownEvery{200};
+  if (Clock::now() - known_saved_at_ < kSaveKnownEvery) return;
+  std::map<std::string, uint32_t> known;
+  for (const Entry& entry : entries_) {
+    if (entry.known_before != 0) known[entry.mapping.name] = entry.known_before;
+  }
+  if (known == known_saved_) return;
+  records_.NoteKnownRows(generation_, known);
+  known_saved_ = std::move(known);
+  known_saved_at_ = Clock::now();
+}
+
 absl::Status Mappings::DoubtDrafts(Entry& entry, Lsn at) {
   if (!entry.TakesKeys() || at < entry.record.gap.end) return absl::OkStatus();
   MappingRecord record = entry.record;

@@ -221,6 +221,14 @@ absl::Status Records::NoteSnapshot(const Position& position) {
   return ToStatus(noted.failure(), "note the position of a snapshot");
 }
 
+void Records::NoteKnownRows(uint32_t generation, const std::map<std::string, uint32_t>& before) {
+  Item known;
+  for (const auto& [name, transaction] : before) known.Set(name, Literal(transaction).value());
+  const client::Update update = client::Update().Set("known_before", Value::Map(std::move(known)));
+  client_->Update(KeyOf(pair_), update, Attr("generation") == generation)
+      .Then([](const client::Result<client::WriteAnswer>&) {});
+}
+
 absl::Status Records::ConfirmModes(uint64_t revision, const std::string& owner) {
   const client::Update update = client::Update().Set("modes", revision);
   return Outcome(client_->Update(KeyOf(pair_), update, Attr("owner") == owner).Wait(),

@@ -3,7 +3,8 @@
 // aside.
 //
 //   PAIR                   {system: S, timeline: N, generation: N, confirmed: S, owner: S,
-//                           modes: N, witness: S, reach: N, ahead: N, except: L of S}
+//                           modes: N, witness: S, reach: N, ahead: N, except: L of S,
+//                           known_before: M of N}
 //   PAIR/lease             client/primitives/lease.h
 //   PAIR/mapping/NAME      {run: S, state: S, generation: N, shape: S, shape_at: N, begun: N,
 //                           last: L of S, rows: N, expected: N, sweep: B, partitions: L of S,
@@ -188,6 +189,9 @@ class Records {
   // Call it before rows of a snapshot are written. After a failover it tells whether Fastpath may
   // have rows that the new primary lacks.
   absl::Status NoteSnapshot(const Position& position);
+  // For each mapping, the seeder has had the new rows of all transactions before the given one.
+  // This does not wait, since an older value stays true.
+  void NoteKnownRows(uint32_t generation, const std::map<std::string, uint32_t>& before);
   // Aborted: another daemon owns the pair.
   absl::Status ConfirmModes(uint64_t revision, const std::string& owner);
 

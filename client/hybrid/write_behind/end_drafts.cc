@@ -1,6 +1,7 @@
 #include "client/hybrid/write_behind/end_drafts.h"
 
 #include "absl/strings/str_cat.h"
+#include "client/hybrid/rows/origins.h"
 #include "client/hybrid/state/records.h"
 #include "client/hybrid/write_behind/backlog.h"
 #include "client/hybrid/write_behind/owed_history.h"
@@ -52,7 +53,8 @@ absl::Status ForgetVersions(Postgres& postgres, const std::vector<Mapping>& mapp
   std::string targets = "NULL";
   for (const Mapping& mapping : mappings)
     absl::StrAppend(&targets, ", ", postgres.Quote(mapping.into), ", ",
-                    postgres.Quote(HistoryTarget(mapping.into)));
+                    postgres.Quote(HistoryTarget(mapping.into)), ", ",
+                    postgres.Quote(OriginTarget(mapping)));
   std::string sql;
   for (int i = 0; i < own->size(); ++i) {
     absl::StrAppend(&sql, "DELETE FROM fastpath_pair.", std::string(own->text(i, 0)),

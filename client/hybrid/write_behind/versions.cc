@@ -142,6 +142,15 @@ absl::Status RaiseVersions(Postgres& postgres, const OwedRows& rows) {
       .status();
 }
 
+absl::Status ClearOrigins(Postgres& postgres, const std::string& target, const OwedRows& rows) {
+  return postgres
+      .Query(absl::StrCat("INSERT INTO fastpath_pair.versions SELECT ", postgres.Quote(target),
+                          ", key, 0 FROM ", VersionValues(postgres, rows),
+                          " ON CONFLICT (target, key) DO UPDATE SET version = 0"),
+             "note that rows have their own drafts")
+      .status();
+}
+
 absl::Status LowerVersions(Postgres& postgres, const OwedRows& rows) {
   return postgres
       .Query(absl::StrCat("UPDATE fastpath_pair.versions had SET version = item.version - 1 FROM ",

@@ -59,6 +59,8 @@ absl::StatusOr<std::vector<uint64_t>> ReadVersions(Postgres& postgres, const Owe
 // The transactions that raised them last. 0: none did, or it is too old to be compared.
 absl::StatusOr<std::vector<uint64_t>> ReadRaisers(Postgres& postgres, const OwedRows& rows);
 absl::Status RaiseVersions(Postgres& postgres, const OwedRows& rows);
+// Sets the origins of locked rows to 0 (rows/origins.h).
+absl::Status ClearOrigins(Postgres& postgres, const std::string& target, const OwedRows& rows);
 // Sets locked versions to just below those of the rows (lost_versions.h).
 absl::Status LowerVersions(Postgres& postgres, const OwedRows& rows);
 

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/postgres/texts.h"
+#include "client/hybrid/rows/origins.h"
 #include "client/hybrid/write_behind/draft_gate.h"
 #include "client/hybrid/write_behind/row_statements.h"
 
@@ -209,7 +210,11 @@ class RowsWrite {
     for (size_t i = 0; i < asked.size(); ++i)
       ((*admitted)[i] ? updates_ : waiting).push_back(asked[i]);
     std::erase_if(open_, [&](size_t place) { return std::ranges::binary_search(waiting, place); });
-    return absl::OkStatus();
+    // Only the repository reads origins, so mappings that are not made for it save this write.
+    if (updates_.empty() || table_.mapping().row_version.empty()) return absl::OkStatus();
+    owed.clear();
+    for (const size_t place : updates_) owed.push_back(owed_[place]);
+    return ClearOrigins(postgres_, OriginTarget(table_.mapping()), owed);
   }
 
   absl::Status CheckInserted() {

@@ -27,6 +27,7 @@ struct EntityType {
   std::atomic<Mode> mode{Mode::kFastpathReads};
   std::atomic<EntityType*> shape{this};  // The type whose items serve reads.
   std::atomic<bool> has_snapshot_table{false};
+  std::atomic<bool> origins_denied{false};  // The role lacks a right that rows/origins.h needs.
   EntityCache cache;
 };
 

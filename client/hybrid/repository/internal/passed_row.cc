@@ -3,6 +3,7 @@
 #include <chrono>
 
 #include "absl/strings/str_cat.h"
+#include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/state/record_fields.h"
 #include "client/hybrid/state/records.h"
 #include "client/hybrid/wait/request.h"
@@ -13,7 +14,9 @@ namespace {
 
 constexpr std::chrono::milliseconds kPassedRowPause{20};
 
-Expected<std::vector<Rows>> AskBeforePublish(const Request& request, const Statement& statement) {
+Expected<std::vector<Rows>> AskBeforePublish(const Request& request, Transaction* pin,
+                                             const Statement& statement) {
+  if (pin != nullptr) return pin->Run({statement});
   return Await(request.stores.row_gets, [&] {
     return request.stores.pool.Read({statement}, "compare a row with the pair's position",
                                     request.until);
@@ -31,17 +34,49 @@ bool PassesFreshRead(const Request& request) {
       .ok();
 }
 
-Done AwaitSavedPosition(Request request) {
-  // The stream reads only the flushed log, and this message's commit flushes it.
+Expected<client::GetAnswer> GetPairRecord(Request request) {
+  request.key = client::Key(kPairTable, request.stores.config.postgres.slot);
+  return request.GetItem(request.until);
+}
+
+bool PairKnowsRowsOf(const Request& request, uint32_t transaction) {
+  const Expected<client::GetAnswer> got = GetPairRecord(request);
+  if (!got.ok() || !got->item) return false;
+  const client::Value* const known = got->item->Find("known_before");
+  if (known == nullptr || !known->is(model::Type::kMap)) return false;
+  const auto before =
+      static_cast<uint32_t>(NumberAt(known->map(), request.type.mapping.name.c_str()));
+  return before != 0 && static_cast<int32_t>(before - transaction) > 0;
+}
+
+}  // namespace
+
+Expected<RowProof> ProveRow(const Request& request, const RowSql& sql, Transaction* pin) {
+  if (request.type.origins_denied) return RowProof();
+  const auto rows = AskBeforePublish(request, pin, sql.Origin(request.stores.config.postgres.slot));
+  if (!rows.ok()) {
+    if (pin != nullptr || rows.error().sql_state != kInsufficientPrivilege) return rows.error();
+    request.type.origins_denied = true;  // A right to some columns does not cover xmin.
+    return RowProof();
+  }
+  const Rows& row = rows->front();
+  if (row.size() == 0) return RowProof{"0", true};  // No row has this xmin.
+  return RowProof{std::string(row.text(0, 0)),
+                  row.truth(0, 2) || PairKnowsRowsOf(request, NumberOf<uint32_t>(row.text(0, 1)))};
+}
+
+Done AwaitPairOfRow(const Request& request, Transaction* pin) {
+  if (PassesFreshRead(request)) return client::Nothing();
+  // The stream reads only the flushed log, and this message's commit flushes it. A row is pinned
+  // only if it is busy, and then its next commit does that.
   const auto flushed = AskBeforePublish(
-      request, Statement{"SELECT pg_catalog.pg_logical_emit_message(true, 'fastpath', '')"});
+      request, pin, Statement{"SELECT pg_catalog.pg_logical_emit_message(true, 'fastpath', '')"});
   if (!flushed.ok()) return flushed.error();
   const absl::StatusOr<Lsn> position = ParseLsn(flushed->front().text(0, 0));
   if (!position.ok()) return ErrorOf(position.status());
   const std::string& name = request.type.mapping.name;
-  request.key = client::Key(kPairTable, request.stores.config.postgres.slot);
   for (; SteadyNow() + kPassedRowPause < request.until; SleepFor(kPassedRowPause)) {
-    const Expected<client::GetAnswer> got = request.GetItem(request.until);
+    const Expected<client::GetAnswer> got = GetPairRecord(request);
     if (!got.ok()) return got.error();
     if (!got->item) continue;
     PairRecord record;
@@ -53,23 +88,6 @@ Done AwaitSavedPosition(Request request) {
                absl::StrCat("cannot publish ", name,
                             ": the pair has not read the row's latest commit, so the draft may be "
                             "that of a deleted row. See `fastpath-pair status`")};
-}
-
-}  // namespace
-
-Expected<std::string> AwaitPassedRow(const Request& request, const RowSql& sql) {
-  const auto rows = AskBeforePublish(request, sql.Writer(request.stores.config.postgres.slot));
-  // A right to some columns does not cover xmin.
-  if (!rows.ok() && rows.error().sql_state != "42501") return rows.error();
-  std::string writer;
-  if (rows.ok()) {
-    if (rows->front().size() == 0) return std::string("0");  // No row has this xmin.
-    writer = rows->front().text(0, 0);
-    if (rows->front().truth(0, 1)) return writer;
-  }
-  if (PassesFreshRead(request)) return writer;
-  if (const Done passed = AwaitSavedPosition(request); !passed.ok()) return passed.error();
-  return writer;
 }
 
 }  // namespace fastpath::hybrid::repository

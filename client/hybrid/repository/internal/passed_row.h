@@ -1,15 +1,25 @@
-// Waits until the pair has read the latest commit of a row. Before that, the row may be a new one,
-// and its item may have the drafts of a deleted row (client/hybrid/DESIGN.md "Held drafts").
+// Tells whether the pair has passed a row's INSERT. Before that, the row's item may have the drafts
+// of a deleted row (client/hybrid/DESIGN.md "Publishing without the stream").
 //
-// Threads: any; calls block.
+// Threads: any; calls block. `pin` is null, or a transaction that keeps the row from being deleted.
+// It must not hold the version of the drafts, since the pair may need that lock.
 #pragma once
 
 #include "client/hybrid/repository/internal/entity_type.h"
+#include "client/hybrid/repository/internal/transaction.h"
 
 namespace fastpath::hybrid::repository {
 
-// Returns the xmin of the row that the pair has passed. It is empty if the role may not read it.
-// The caller must not hold the version of the drafts, since the pair may need that lock.
-Expected<std::string> AwaitPassedRow(const Request& request, const RowSql& sql);
+inline constexpr char kInsufficientPrivilege[] = "42501";
+
+struct RowProof {
+  std::string writer;   // The row's xmin. It is empty if the role may not read it.
+  bool passed = false;  // Drafts that are read from now on are this row's, as long as it stays.
+};
+
+// It needs no daemon.
+Expected<RowProof> ProveRow(const Request& request, const RowSql& sql, Transaction* pin);
+// Waits until the pair has read all commits up to now.
+Done AwaitPairOfRow(const Request& request, Transaction* pin);
 
 }  // namespace fastpath::hybrid::repository

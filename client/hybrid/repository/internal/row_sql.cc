@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "client/hybrid/rows/origins.h"
 
 namespace fastpath::hybrid::repository {
 namespace {
@@ -125,16 +126,53 @@ Statement RowSql::Lock(uint64_t seen) const {
   return statement;
 }
 
-// All transactions before a slot's catalog_xmin have ended before its acknowledged position.
-Statement RowSql::Writer(const std::string& slot) const {
+Statement RowSql::Pin(uint64_t seen) const {
+  Statement statement = Probe(seen);
+  statement.sql += " FOR KEY SHARE";
+  return statement;
+}
+
+std::string RowSql::OriginKey(Statement& statement) const {
+  std::string key = VersionKey(statement);
+  statement.parameters.front() = OriginTarget(table_->mapping());
+  return key;
+}
+
+// All transactions before a slot's catalog_xmin have ended before its acknowledged position. The
+// age of 0 is the highest, and an age far below zero has wrapped around.
+Statement RowSql::Origin(const std::string& slot) const {
   Statement statement;
-  statement.parameters.emplace_back(slot);
+  const std::string key = OriginKey(statement);
+  const std::string slot_name = Parameter(statement, slot);
   statement.sql = absl::StrCat(
-      "SELECT had.xmin, NOT EXISTS (SELECT FROM pg_catalog.pg_get_replication_slots() s "
-      "WHERE s.slot_name = $1 AND s.confirmed_flush_lsn IS NOT NULL AND s.wal_status <> 'lost' "
-      "AND (pg_catalog.age(s.catalog_xmin) < 0 "
-      "OR pg_catalog.age(had.xmin) <= pg_catalog.age(s.catalog_xmin))) FROM ",
-      QuotedTable(table_->relation()), " had", Where(statement, kAnyVersion));
+      "SELECT writer, origin, NOT EXISTS (SELECT FROM pg_catalog.pg_get_replication_slots() s "
+      "WHERE s.slot_name = ",
+      slot_name,
+      " AND s.confirmed_flush_lsn IS NOT NULL AND s.wal_status <> 'lost' "
+      "AND pg_catalog.age(origin) BETWEEN -100000000 AND pg_catalog.age(s.catalog_xmin)) "
+      "FROM (SELECT had.xmin, coalesce((SELECT kept.version::text::xid "
+      "FROM fastpath_pair.versions kept WHERE (kept.target, kept.key) = (",
+      key, ") AND kept.xmin = had.xmin), had.xmin) FROM ", QuotedTable(table_->relation()), " had",
+      Where(statement, kAnyVersion), ") found (writer, origin)");
+  return statement;
+}
+
+Statement RowSql::KeepOrigin(uint64_t seen) const {
+  Statement statement;
+  const std::string key = OriginKey(statement);
+  statement.sql = absl::StrCat(
+      "INSERT INTO fastpath_pair.versions AS kept SELECT ", key, ", had.xmin::text::bigint FROM ",
+      QuotedTable(table_->relation()), " had", Where(statement, seen),
+      " FOR NO KEY UPDATE ON CONFLICT (target, key) DO UPDATE SET version = CASE "
+      "WHEN kept.xmin::text::bigint = excluded.version THEN kept.version ELSE excluded.version "
+      "END");
+  return statement;
+}
+
+Statement RowSql::ClearOrigin() const {
+  Statement statement;
+  statement.sql = absl::StrCat("INSERT INTO fastpath_pair.versions VALUES (", OriginKey(statement),
+                               ", 0) ON CONFLICT (target, key) DO UPDATE SET version = 0");
   return statement;
 }
 

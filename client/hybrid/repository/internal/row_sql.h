@@ -35,9 +35,13 @@ class RowSql {
   Statement Update(const Assignments& values, uint64_t seen) const;
   Statement Delete(uint64_t seen) const;
   Statement Lock(uint64_t seen) const;
+  Statement Pin(uint64_t seen) const;  // It blocks a DELETE, but no ordinary UPDATE.
 
-  // Returns the row's xmin, and whether the replication slot can bring no earlier DELETE.
-  Statement Writer(const std::string& slot) const;
+  // Returns the row's xmin, its origin (rows/origins.h), and whether the replication slot can bring
+  // no earlier DELETE.
+  Statement Origin(const std::string& slot) const;
+  Statement KeepOrigin(uint64_t seen) const;  // Run it before the row's UPDATE.
+  Statement ClearOrigin() const;
 
   // On the version of the row's drafts (write_behind/versions.h): locks and raises it; reads it.
   Statement Claim(uint64_t version) const;
@@ -56,6 +60,7 @@ class RowSql {
   std::string Columns() const;
   std::string Where(Statement& statement, uint64_t seen) const;
   std::string VersionKey(Statement& statement) const;
+  std::string OriginKey(Statement& statement) const;
 
   const EntityTable* table_;
   client::Key key_;

@@ -11,6 +11,10 @@
 namespace fastpath::hybrid::repository {
 namespace {
 
+// After so many tries of Publish, the row changes too often to be recognised by its xmin.
+constexpr int kTriesWithoutPin = 3;
+constexpr char kUndefinedTable[] = "42P01";
+
 // The steps that all writes of a row share: Begin, Change, Commit.
 class RowWrite {
  public:
@@ -27,7 +31,7 @@ class RowWrite {
   // Reads the draft first, so that no lock is held while Fastpath is asked.
   Done Begin(Drafts drafts) {
     if (!sql_.ok()) return sql_.error();
-    transaction_.emplace(request_.stores, trying_, request_.until);
+    if (!transaction_) transaction_.emplace(request_.stores, trying_, request_.until);
     if (drafts == Drafts::kIgnore || !request_.type.has_drafts()) return client::Nothing();
     Expected<Draft> read = ReadDraft(request_);
     if (!read.ok()) {
@@ -44,35 +48,43 @@ class RowWrite {
 
   // Begins with a claim, and returns the columns that the row's own draft sets.
   Expected<Assignments> BeginWithDraft(uint64_t seen) {
-    for (PassedRow passed;;) {
-      if (Done begun = Begin(Drafts::kClaim); !begun.ok()) return begun.error();
-      // A newer draft has reached the row since the read, and that one is published.
-      if (claimed_ > draft_.version()) return Assignments();
-      Expected<Assignments> drafts = ColumnsOf(*request_.type.table, draft_);
-      if (!drafts.ok() || drafts->empty() || !request_.type.mapping.EndsDrafts()) return drafts;
+    if (!sql_.ok()) return sql_.error();
+    if (!request_.type.mapping.EndsDrafts()) return ClaimDraft();
+    Row before;  // The columns identify the row if its writer is unknown.
+    for (int tries = 0;; ++tries) {
+      const Expected<RowProof> proof = Prove(tries, seen);
+      if (!proof.ok()) return proof.error();
+      Expected<Assignments> drafts = ClaimDraft();
+      if (!drafts.ok() || drafts->empty()) return drafts;
       std::vector<Statement> look{sql_->Lock(seen)};
-      if (!passed.writer.empty())
-        look.push_back(sql_->Writer(request_.stores.config.postgres.slot));
+      if (!proof->writer.empty())
+        look.push_back(sql_->Origin(request_.stores.config.postgres.slot));
       const auto rows = Run(std::move(look));
       if (!rows.ok()) return rows.error();
       if (rows->front().size() == 0) return Mismatch(seen);
       Row row = RowOf(rows->front(), 0);
       const bool same =
-          passed.writer.empty() ? row == passed.columns : rows->back().text(0, 0) == passed.writer;
+          proof->writer.empty() ? row == before : rows->back().text(0, 0) == proof->writer;
+      proved_ = proof->passed && (same || tries == kTriesWithoutPin);
       const auto in_row = [&](const auto& each) { return row[each.first] == each.second.datum; };
-      if (same || std::ranges::all_of(*drafts, in_row)) return drafts;
+      if (proved_ || std::ranges::all_of(*drafts, in_row)) return drafts;
       transaction_.reset();
-      const Expected<std::string> writer = AwaitPassedRow(request_, *sql_);
-      if (!writer.ok()) return writer.error();
-      passed = {*writer, std::move(row)};
+      before = std::move(row);
     }
   }
 
+  Done Update(const Assignments& values, uint64_t seen, bool with_origin) {
+    std::vector<Statement> first;
+    if (with_origin) first.push_back(proved_ ? sql_->ClearOrigin() : sql_->KeepOrigin(seen));
+    return Change(sql_->Update(values, seen), seen, std::move(first));
+  }
+
   // Also refuses a row that no item could hold.
-  Done Change(Statement statement, uint64_t seen) {
-    const auto rows = Run({std::move(statement)});
+  Done Change(Statement statement, uint64_t seen, std::vector<Statement> first = {}) {
+    first.push_back(std::move(statement));
+    const auto rows = Run(std::move(first));
     if (!rows.ok()) return rows.error();
-    const Expected<std::optional<StoredRow>> row = sql_->Read(rows->front());
+    const Expected<std::optional<StoredRow>> row = sql_->Read(rows->back());
     if (!row.ok()) return row.error();
     if (!*row) return Mismatch(seen);
     version_ = request_.type.VersionIn((*row)->projected.values);
@@ -106,11 +118,28 @@ class RowWrite {
   uint64_t claimed() const { return claimed_; }  // The version of the drafts in PostgreSQL.
 
  private:
-  // The pair had read this version of the row before the draft was read.
-  struct PassedRow {
-    std::string writer;
-    Row columns;  // They identify the row if its writer is unknown.
-  };
+  Expected<Assignments> ClaimDraft() {
+    if (Done begun = Begin(Drafts::kClaim); !begun.ok()) return begun.error();
+    // A newer draft has reached the row since the read, and that one is published.
+    if (claimed_ > draft_.version()) return Assignments();
+    return ColumnsOf(*request_.type.table, draft_);
+  }
+
+  // The first try does not wait for the pair, since the row may have its draft already.
+  Expected<RowProof> Prove(int tries, uint64_t seen) {
+    Transaction* pin = nullptr;
+    if (tries == kTriesWithoutPin) {
+      pin = &transaction_.emplace(request_.stores, trying_, request_.until);
+      const auto rows = Run({sql_->Pin(seen)});
+      if (!rows.ok()) return rows.error();
+      if (rows->front().size() == 0) return Mismatch(seen);
+    }
+    Expected<RowProof> proof = ProveRow(request_, *sql_, pin);
+    if (!proof.ok() || proof->passed || tries == 0) return proof;
+    if (const Done passed = AwaitPairOfRow(request_, pin); !passed.ok()) return passed.error();
+    proof->passed = true;
+    return proof;
+  }
 
   Error Mismatch(uint64_t seen) {
     transaction_.reset();  // The read may need its connection.
@@ -124,7 +153,12 @@ class RowWrite {
   Draft draft_;
   uint64_t claimed_ = 0;
   uint64_t version_ = 0;
+  bool proved_ = false;  // The locked row's item has no drafts of a deleted row.
 };
+
+bool KeepsOrigins(const EntityType& type) {
+  return type.mapping.EndsDrafts() && !type.origins_denied;
+}
 
 // For a key without a row. If the item still has one, the pair has not reached its DELETE.
 bool EndsWithOldRow(const EntityType& type, const Draft& draft) {
@@ -149,6 +183,9 @@ Expected<Saved> InsertRow(Request& request, const Assignments& values, bool sets
       discarded = version;
       return write.Run({write.sql().Claim(version)});
     });
+    if (step.ok() && KeepsOrigins(request.type)) {
+      if (const auto rows = write.Run({write.sql().ClearOrigin()}); !rows.ok()) return rows.error();
+    }
   }
   if (step.is(ErrorClass::kConflict) || step.is(ErrorClass::kUnknown)) {
     return Error{ErrorClass::kUnavailable, "cannot remove an old draft of this key: try again"};
@@ -160,10 +197,21 @@ Expected<Saved> InsertRow(Request& request, const Assignments& values, bool sets
 }
 
 Expected<Saved> UpdateRow(Request& request, const Assignments& values, uint64_t seen) {
-  RowWrite write(request, "save");
-  Done step = write.Begin(RowWrite::Drafts::kIgnore);
-  if (step.ok()) step = write.Change(write.sql().Update(values, seen), seen);
-  return step.ok() ? write.Commit() : step.error();
+  const auto save = [&](bool with_origin) -> Expected<Saved> {
+    RowWrite write(request, "save");
+    Done step = write.Begin(RowWrite::Drafts::kIgnore);
+    if (step.ok()) step = write.Update(values, seen, with_origin);
+    return step.ok() ? write.Commit() : step.error();
+  };
+  if (!KeepsOrigins(request.type)) return save(false);
+  Expected<Saved> first = save(true);
+  if (first.ok()) return first;
+  // A Save needs neither the pair's table nor a right to it.
+  const bool denied = first.error().sql_state == kInsufficientPrivilege;
+  if (!denied && first.error().sql_state != kUndefinedTable) return first;
+  Expected<Saved> second = save(false);
+  if (second.ok() && denied) request.type.origins_denied = true;
+  return second;
 }
 
 Expected<Saved> PublishRow(Request& request, Assignments values, uint64_t seen,
@@ -178,7 +226,7 @@ Expected<Saved> PublishRow(Request& request, Assignments values, uint64_t seen,
     values[table.Find(target)->column] =
         values.contains(from) ? values[from] : Assignment{{}, from};
   }
-  const Done changed = write.Change(write.sql().Update(values, seen), seen);
+  const Done changed = write.Update(values, seen, KeepsOrigins(request.type));
   if (!changed.ok()) return changed.error();
   for (const Statement& statement : options.also) {
     if (const auto rows = write.Run({statement}); !rows.ok()) return rows.error();

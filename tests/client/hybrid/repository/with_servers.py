@@ -20,13 +20,14 @@ import pair  # noqa: E402
 
 MANUAL = (pair.ROOT / "client/hybrid/REPOSITORY.md").read_text(encoding="utf-8")
 PLAIN = ("notes", "unfollowed", "shaped")
-ENDING = {"reused": "false", "reused_fresh": "true"}
+ENDING = {"reused": "false", "reused_fresh": "true", "stayed": "true"}
 TABLES = "".join(f"CREATE TABLE {name} (id bigint PRIMARY KEY, title text, version bigint NOT NULL DEFAULT 1);"
                  for name in (*PLAIN, "sketch")) + """
 CREATE TABLE moving (LIKE proposals INCLUDING ALL);
 CREATE TABLE missed (LIKE proposals INCLUDING ALL);
 CREATE TABLE reused (LIKE proposals INCLUDING ALL);
 CREATE TABLE reused_fresh (LIKE proposals INCLUDING ALL);
+CREATE TABLE stayed (LIKE proposals INCLUDING ALL);
 CREATE TABLE lines (owner uuid, n int, "odd"".name" jsonb, colour text, PRIMARY KEY (owner, n));
 CREATE TABLE audit (what text UNIQUE DEFERRABLE INITIALLY DEFERRED);
 """

@@ -2,6 +2,7 @@
 #include <cstdlib>
 
 #include "client/access.h"
+#include "client/hybrid/state/record_fields.h"
 #include "client/hybrid/write_behind/write_rows.h"
 #include "tests/client/hybrid/repository/servers.h"
 
@@ -232,16 +233,60 @@ TEST(Writes, PublishGivesANewRowNoDraftOfADeletedOne) {
       app.Sql("INSERT INTO " + table + " (id, title, draft) VALUES (1, 'first', 'empty')");
       const Expected<Saved> early = app->Publish(key, {}, 1, {.deadline = 300ms});
       ASSERT_TRUE(!early.ok() && early.error().retryable()) << Told(early);
+      Must(app->Save(key, Title("second"), 1));  // This proves nothing about the INSERT.
       // The pair goes on only after the next call has read the old draft.
       app.After("fastpath get_owed", [] { Ask("resume_pair"); });
-      Must(PublishBody(app, key, 1));
+      Must(PublishBody(app, key, 2));
     }
     EXPECT_EQ(app.Sql(texts), "empty empty");
-    Must(app->Save(key, DraftOf("own"), 2));
-    EXPECT_TRUE(PublishBody(app, key, 1).is(ErrorClass::kConflict));
-    Must(PublishBody(app, key, 2));
+    Must(app->Save(key, DraftOf("own"), 3));
+    EXPECT_TRUE(PublishBody(app, key, 2).is(ErrorClass::kConflict));
+    Must(PublishBody(app, key, 3));
     EXPECT_EQ(app.Sql(texts), "own own");
   }
+}
+
+TEST(Writes, PublishOfARowThatStayedNeedsNoDaemon) {
+  Process app("stayed");
+  const Key inserted = app.Insert("stayed", 1);
+  const uint64_t writer = std::stoull(app.Sql("SELECT xmin FROM stayed WHERE id = 1"));
+  Eventually("the pair has noted the row", [&] {
+    const client::Item record =
+        app.ItemOf(Key("fastpath_pair", app->config().postgres.slot)).values;
+    const client::Value* const known = record.Find("known_before");
+    return known != nullptr && NumberAt(known->map(), "stayed") > writer;
+  });
+  const Key written_behind = app.Insert("stayed", 2);
+  Must(app->Save(written_behind, DraftOf("early"), 1));
+  app.AwaitNothingOwed(written_behind);
+  const PausedPair paused;
+  const Key created("stayed", 3);
+  Must(app->Save(created, Title("first"), kNewRow));
+  for (const char* const text : {"one", "two"}) {
+    for (const Key& key : {inserted, written_behind, created}) {
+      Must(app->Save(key, Title("second"), kAnyVersion));
+      const uint64_t version = Must(app->Save(key, Title("third"), kAnyVersion)).version;
+      Must(app->Save(key, DraftOf(text), version));
+      const uint64_t reads = app.Calls(Store::kFastpath, "get_owed");
+      Must(PublishBody(app, key, version));
+      EXPECT_EQ(app.Calls(Store::kFastpath, "get_owed"), reads + 1) << "it took a second try";
+    }
+    EXPECT_EQ(app.Sql(absl::StrCat("SELECT count(*) FROM stayed WHERE body = '", text, "'")), "3");
+  }
+}
+
+TEST(Writes, PublishEndsAlthoughSqlChangesTheRowDuringEachTry) {
+  Process app("stayed");
+  const Key key = app.Insert("stayed", 4);
+  Must(app->Save(key, DraftOf("own"), 1));
+  app.AwaitNothingOwed(key);
+  const std::function<void()> change = [&] {
+    app.Sql("UPDATE stayed SET draft = 'by SQL' WHERE id = 4");
+    app.After("fastpath get_owed", change);
+  };
+  change();
+  Must(PublishBody(app, key, 1));
+  EXPECT_EQ(app.Sql("SELECT body FROM stayed WHERE id = 4"), "own");
 }
 
 TEST(Writes, ADraftThatWaitsForItsRowIsKept) {
