@@ -23,12 +23,34 @@ constexpr Micros kBarrierTimeout_us = requests::kFreshWait_us - 20'000;
 // After its wait for a barrier, a read has so long to learn whether its caller may know the reason.
 constexpr Micros kVetting_us = 40'000;
 
-// A table keeps its local indexes for life, so an old description of this space will do.
-bool IsLocalIndex(const api::Table* known, uint32_t space, const std::string& name) {
-  return known != nullptr && known->space() == space &&
-         std::any_of(
-             known->indexes().begin(), known->indexes().end(),
-             [&](const api::Index& index) { return index.local() && index.name() == name; });
+const api::QueryRequest& QueryOfRead(const api::Request& read) {
+  return read.has_query_groups() ? read.query_groups().query() : read.query();
+}
+
+// The key of the table that is also the partition key of an index.
+enum class SharedKey : uint8_t { kNone, kPartition, kSort };
+
+// A table keeps its local indexes for life, and a global index keeps its keys as long as its space.
+// So an old description of the table's space will do.
+SharedKey SharedKeyOf(const api::Table* known, uint32_t space, const api::IndexRead& read) {
+  if (known == nullptr || known->space() != space) return SharedKey::kNone;
+  for (const api::Index& index : known->indexes()) {
+    if (index.name() != read.name()) continue;
+    if (index.local()) return SharedKey::kPartition;
+    if (index.space() != read.space() || !index.more_partition_keys().empty()) continue;
+    if (index.partition_key().name() == known->partition_key().name()) return SharedKey::kPartition;
+    if (index.partition_key().name() == known->sort_key().name()) return SharedKey::kSort;
+  }
+  return SharedKey::kNone;
+}
+
+bool MayBeAsideSortKey(const std::string& sort, const api::BarrierResult& barrier) {
+  const auto has = [&](uint64_t hash) {
+    return std::count(barrier.aside().begin(), barrier.aside().end(), hash) > 0;
+  };
+  const absl::StatusOr<uint64_t> asked = HashOfEncoded(sort);
+  return barrier.only_keys() || !asked.ok() || !has(requests::kAsideSortsListed) ||
+         has(requests::AsideSort(*asked));
 }
 
 // The result is empty unless the condition allows just one sort key.
@@ -39,7 +61,7 @@ const std::string& OnlySortKeyOf(const api::SortCondition& sort) {
 
 bool MayReadAside(const api::Request& request, std::string_view table, const Routing& routing,
                   const api::BarrierResult& barrier) {
-  // A pass for keys names no rows outside them, so an index must be a local one of this space.
+  // A pass for keys names no rows outside them, so an index must have this space's partitions.
   if (barrier.aside().empty() && !barrier.only_keys()) return false;
   const auto aside = [&](const std::string& partition, const std::string& sort) {
     const absl::StatusOr<uint64_t> hash = HashOfEncoded(partition);
@@ -49,11 +71,12 @@ bool MayReadAside(const api::Request& request, std::string_view table, const Rou
     return !item.ok() || requests::NamesAside(barrier.aside(), *hash, *item);
   };
   if (request.has_get()) return aside(request.get().key().partition(), request.get().key().sort());
-  if (request.has_query()) {
-    const auto& query = request.query();
+  if (request.has_query() || request.has_query_groups()) {
+    const api::QueryRequest& query = QueryOfRead(request);
     if (!query.has_index()) return aside(query.partition(), OnlySortKeyOf(query.sort()));
-    return !IsLocalIndex(routing.Table(table), barrier.space(), query.index().name()) ||
-           aside(query.partition(), "");
+    const SharedKey shared = SharedKeyOf(routing.Table(table), barrier.space(), query.index());
+    if (shared == SharedKey::kSort) return MayBeAsideSortKey(query.partition(), barrier);
+    return shared == SharedKey::kNone || aside(query.partition(), "");
   }
   if (!request.has_transact_get()) return true;
   const auto& items = request.transact_get().items();
@@ -108,10 +131,10 @@ api::BarrierRequest BarrierWithKeys(const api::Request& read, std::string_view t
   for (const api::TransactGetItem& item : read.transact_get().items()) {
     if (item.table() == table) *barrier.add_keys() = item.key();
   }
-  if (!read.has_query()) return barrier;
-  const api::QueryRequest& query = read.query();
-  if (query.has_index() &&
-      (known == nullptr || !IsLocalIndex(known, known->space(), query.index().name()))) {
+  if (!read.has_query() && !read.has_query_groups()) return barrier;
+  const api::QueryRequest& query = QueryOfRead(read);
+  if (query.has_index() && (known == nullptr || SharedKeyOf(known, known->space(), query.index()) !=
+                                                    SharedKey::kPartition)) {
     return barrier;
   }
   std::vector<std::string> sorts(1);

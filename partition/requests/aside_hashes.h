@@ -21,6 +21,11 @@ constexpr uint64_t AsideItem(uint64_t partition, uint64_t sort) {
   return partition * 0x9e3779b97f4a7c15 + sort;
 }
 
+// An answer that has this hash also has the AsideSort of each row. So an index whose partition key
+// is the table's sort key can be queried for all other values.
+inline constexpr uint64_t kAsideSortsListed = 1;
+constexpr uint64_t AsideSort(uint64_t sort) { return AsideItem(kAsideSortsListed, sort); }
+
 // Whether a read of this item could miss a row. Without `sort` it reads the whole partition.
 template <class Hashes>
 bool NamesAside(const Hashes& aside, uint64_t partition, std::optional<uint64_t> sort) {

@@ -26,6 +26,7 @@ void AsideKeys::Remove(const std::string& mapping, const KeyHashes& row) {
 std::optional<std::vector<uint64_t>> AsideKeys::Hashes(
     const std::vector<std::string>& mappings) const {
   std::set<uint64_t> hashes;
+  std::set<uint64_t> sorts{requests::kAsideSortsListed};
   std::vector<uint64_t> whole;
   for (const std::string& mapping : mappings) {
     const auto found = rows_.find(mapping);
@@ -35,6 +36,7 @@ std::optional<std::vector<uint64_t>> AsideKeys::Hashes(
       hashes.insert(*partition);
       for (const auto& [sort, count] : rows.sorts) {
         if (!sort) whole.push_back(*partition);
+        if (sort) sorts.insert(requests::AsideSort(*sort));
         if (sort) hashes.insert(requests::AsideMark(*partition));
         if (sort && *sort != requests::kUnfitKeyHash)
           hashes.insert(requests::AsideItem(*partition, *sort));
@@ -43,6 +45,8 @@ std::optional<std::vector<uint64_t>> AsideKeys::Hashes(
     }
   }
   for (const uint64_t partition : whole) hashes.erase(requests::AsideMark(partition));
+  const bool fit = hashes.size() + sorts.size() <= requests::kAsideHashesLimit;
+  if (fit && !hashes.empty() && whole.empty()) hashes.merge(sorts);
   return std::vector(hashes.begin(), hashes.end());
 }
 

@@ -95,6 +95,23 @@ class UnfitKeys(Case):
                                                      (tag.begins_with("n"), "nan", False, 1), (tag.begins_with("n"), "nb", False, None)):
                 self.assert_range(condition, count, ExclusiveStartKey={"person": "2", "tag": after}, ScanIndexForward=forward)
 
+    def test_global_indexes_on_the_keys_of_the_table(self):
+        def query(name, value):
+            return self.table.query(IndexName="by_" + name, KeyConditionExpression=Key(name).eq(value), ConsistentRead=True)["Count"]
+        self.world.fastpath.fastpath("table", "create", "indexed", "--partition-key", "person:S", "--sort-key", "tag:S", "--global-index",
+                                     "by_person=person:S,score:N", "--global-index", "by_tag=tag:S", "--global-index", "by_score=score:N")
+        self.init("indexed", "person text, tag text, score numeric, PRIMARY KEY (person, tag)", "(1, 'ok', 5), (2, 'ok', 5)")
+        self.sql("INSERT INTO @ VALUES (2, '', 5), (2, 'nan', 'NaN')")
+        self.assertEqual(fresh_reads.answer(lambda: query("tag", "ok")), 2)
+        self.assertEqual(fresh_reads.answer(lambda: query("person", "1")), 1)
+        for name, value in (("person", "2"), ("tag", "nan"), ("score", 5)):
+            self.assert_refused(lambda: query(name, value))
+        for rows in ("VALUES ('', 'ok')", "SELECT 'odd' || n, '' FROM generate_series(1, 200) n"):
+            self.sql("INSERT INTO @ " + rows)
+            self.assertEqual(fresh_reads.answer(lambda: query("person", "1")), 1)
+            self.assert_refused(lambda: query("person", "2"))
+            self.assert_refused(lambda: query("tag", "ok"))
+
     def test_ranges_of_numbers(self):
         self.init("levels", "person text, n numeric, score numeric, PRIMARY KEY (person, n)", "(2, 9, 0), (2, 10, 'NaN'), (2, 100, 0)")
         n = Key("n")
