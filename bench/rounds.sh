@@ -33,7 +33,7 @@ begin_rounds() {
   data=$(cd "$data" && pwd -P)
   syncs=$("$bin/fastpath-fsync-rate" "$data") || { rmdir "$data"; exit 1; }
   results=$data/results.jsonl
-  address=${endpoints:-127.0.0.1:$base_port} background=''
+  address=${endpoints:-127.0.0.1:${base_port:-7800}} background=''
   trap clean_up EXIT
   trap 'exit 130' INT TERM
   say "All on $(machine "$data"); $(date +%F)."

@@ -17,6 +17,10 @@ if(FASTPATH_BENCH)
                        ENVIRONMENT "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>")
   fastpath_needs(bench_application PROGRAMS fastpath-fsync-rate PACKAGES nodejs-24 postgres haproxy)
 
+  add_test(NAME bench_layouts COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/layouts_test.py)
+  set_tests_properties(bench_layouts PROPERTIES TIMEOUT 1200 LABELS "slow;rocksdb" ENVIRONMENT "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>")
+  fastpath_needs(bench_layouts PROGRAMS fastpath-bench fastpath-fsync-rate)
+
   add_test(NAME bench_year COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/year_test.py)
   set_tests_properties(bench_year PROPERTIES TIMEOUT 2400 LABELS "slow;rocksdb" ENVIRONMENT "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>")
   # Its calls arrive at a fixed rate, so they would fail for lack of processor time beside other suites.
