@@ -25,6 +25,9 @@ def table(lines: Iterable[dict[str, Any]]) -> Iterator[str]:
     for call, builds in runs.items():
         cells = []
         for figure, form in enumerate((",.0f", ".1f", ".1f")):
+            if figure == 2 and call.islower():  # The C++ client's calls pass no gateway.
+                cells += ["", ""]
+                continue
             other, this = ([run[figure] for run in builds[build]] for build in ("other", "this"))
             gains = (ours / theirs if figure == 0 else theirs / ours for theirs, ours in zip(other, this))
             cells += [f"{statistics.median(other):{form}}; {statistics.median(this):{form}}", f"{statistics.median(gains):.2f}"]

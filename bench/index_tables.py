@@ -30,6 +30,11 @@ def ratio(runs: Runs, name: str, base: str, figure: str = "per_second") -> str:
     return f"{median(runs, name, figure) / median(runs, base, figure):.2f}"
 
 
+def groups_of(shapes: Shapes) -> str:
+    (shape,) = shapes
+    return shape.partition("x")[2]
+
+
 WRITES = {"untouched": "the index's row stays as it is", "rewritten": "the row changes, its key stays",
           "moved": "the index key changes", "async": "the index key changes, async",
           "three-moved": "the keys of 3 indexes change"}
@@ -43,7 +48,7 @@ def writes(shapes: Shapes) -> Iterator[str]:
             return "", ""
         return f"{median(runs, f'lone-{name}', 'p50_ms'):.2f}", ratio(runs, f"lone-{name}", "lone-plain", "p50_ms")
 
-    yield header("conditional writes, 16 groups", "per second, 64 in flight (p50 / p99 ms)", "ratio",
+    yield header(f"conditional writes, {groups_of(shapes)} groups", "per second, 64 in flight (p50 / p99 ms)", "ratio",
                  "p50 ms, 1 in flight", "ratio")
     for name, label in {"plain": "no index", **WRITES}.items():
         yield row(label, cell(runs, name), ratio(runs, name, "plain"), *alone(name))
@@ -63,7 +68,7 @@ QUERY_COLUMNS = ("index queries/s (p50 / p99 ms)", "table queries/s", "ratio")
 
 def queries(shapes: Shapes) -> Iterator[str]:
     (runs,) = shapes.values()
-    yield header("in flight, 16 groups", *QUERY_COLUMNS)
+    yield header(f"in flight, {groups_of(shapes)} groups", *QUERY_COLUMNS)
     for in_flight in (64, 1):
         yield row(in_flight, *compared_queries(runs, in_flight))
 

@@ -18,7 +18,8 @@ LONE_READERS = {"fastpath-blocking": "Fastpath, blocking call", "fastpath-sleepi
                 "fastpath": "Fastpath, callback", "postgres": "PostgreSQL", "redis": "Redis"}
 CONTENDED = {"sale-1": "one product", "sale-16": "16 products", "sale-10000": "10,000 products", "transfer-2": "two accounts"}
 BESIDE_BUYERS = {"plain update": "updates beside one product's buyers", "transact-get": "transact-gets beside them"}
-WAYS = {"cpp": "C++", "sdk": "DynamoDB's API", "postgres": "PostgreSQL"}
+WAYS = {"cpp": "C++, 2 groups", "sdk": "DynamoDB's API, 2 groups", "postgres": "PostgreSQL",
+        "cpp-16": "C++, 16 groups", "sdk-16": "DynamoDB's API, 16 groups"}
 BLOCK = re.compile(r"^<!-- ([a-z-]+) -->\n(?:.+\n)*", re.MULTILINE)
 
 
@@ -123,9 +124,9 @@ def index_queries(folder: pathlib.Path) -> Iterator[str]:
 
 
 def index_writes(folder: pathlib.Path) -> Iterator[str]:
-    yield header("conditional writes", "per second", "ratio", "p50 ms, one caller")
-    for label, rate, ratio, alone_ms, _ in Output(folder, "indexes").rows("no index|the "):
-        yield row(label, short(number(rate)), ratio, alone_ms)
+    yield header("conditional writes", *(name for groups in (2, 16) for name in (f"{groups} groups: per second", "ratio", "p50 ms, alone")))
+    for both in zip(*(Output(folder, part).rows("no index|the ") for part in ("indexes", "indexes-16"))):
+        yield row(both[0][0], *(cell for _, rate, ratio, alone_ms, _ in both for cell in (short(number(rate)), ratio, alone_ms)))
 
 
 def size(folder: pathlib.Path) -> Iterator[str]:
@@ -246,15 +247,22 @@ def archive(folder: pathlib.Path) -> Iterator[str]:
 def application(folder: pathlib.Path) -> Iterator[str]:
     output = Output(folder, "application")
     yield from output.matches(r"^All on .*")
-    yield header("workload", "store", "equal load: p50/p99 ms", "alone: p50/p99 ms", "peak per second", "callers' µs", "servers' µs")
+    yield header("workload", "store", "equal load: p50/p99 ms", "alone: p50/p99 ms", "peak per second", "callers' µs", "servers' µs",
+                 "equal load: callers'/servers' µs")
     tables = {lines[0].split("|")[1].strip(): [[cell.strip() for cell in line.split("|")[1:-1]] for line in lines[2:]]
               for lines in map(str.splitlines, output.matches(r"(?:^\|.*\n)+"))}
     for workload in output.matches(r"^\| (\w+), full load"):
         equal, lone = ({way: f"{p50.split()[0]}/{p99.split()[0]}" for way, p50, p99, *_ in tables.get(f"{workload}, {load}", [])}
                        for load in ("equal load", "a lone caller"))
+        costs = {cells[0]: "/".join(cell.partition(" ")[0] for cell in cells[3:5]) for cells in tables.get(f"{workload}, equal load", [])}
         for full in tables[f"{workload}, full load"]:
             way = full[0].partition(", pool of")[0]
-            yield row(workload, way, equal.get(way, ""), lone.get(way, ""), *(short(number(cell)) for cell in full[2:5]))
+            yield row(workload, way, equal.get(way, ""), lone.get(way, ""), *(short(number(cell)) for cell in full[2:5]),
+                      costs.get(way, ""))
+
+
+def layouts(folder: pathlib.Path) -> Iterator[str]:
+    yield from Output(folder, "layouts").matches(r"^\|.*")
 
 
 def regions(folder: pathlib.Path) -> Iterator[str]:
@@ -281,7 +289,7 @@ BLOCKS: dict[str, Callable[[pathlib.Path], Iterator[str]]] = {
     block.__name__.replace("_", "-"): block
     for block in (machine, application, versions, ratios, rates, one_reader, mirror, gateway, index_queries, index_writes, size,
                   beyond_memory, transactions, contention, pairing, join, join_upkeep, fresh, repository, streams, triggers,
-                  archive, regions, background)}
+                  archive, regions, background, layouts)}
 
 
 def render(page: str, folder: pathlib.Path) -> str:

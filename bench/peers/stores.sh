@@ -92,7 +92,7 @@ start_fastpath_as() {
 fastpath_nodes=3
 processes_fastpath() {
   local i
-  for ((i = 1; i <= fastpath_nodes; i++)); do node_pid "$data/fastpath" "$i" || true; done
+  for ((i = 1; i <= fastpath_nodes; i++)); do node_pid "$data/${1:-fastpath}" "$i" || true; done
 }
 serves_fastpath() {
   "$bin/fastpath" --endpoints "127.0.0.1:$fastpath_port" --timeout 60 cluster wait --nodes 3
@@ -362,7 +362,7 @@ start_store() {
 # processes STORE: prints the store's processes and their descendants, parents first.
 processes() {
   local pid
-  if [[ $1 == fastpath ]]; then processes_fastpath; return; fi
+  [[ $1 != fastpath* ]] || processes_fastpath "$1"
   for pid in ${roots[$1]:-}; do family "$pid"; done
 }
 family() {
@@ -385,7 +385,7 @@ thaw() {
   [[ ${frozen[$1]:-} == yes ]] || return 0
   for pid in $(processes "$1" | tac); do kill -CONT "$pid" 2>/dev/null || true; done
   frozen[$1]=no
-  wait_for "$1" 90 "serves_$1"
+  wait_for "$1" 90 "serves_${1/#fastpath-*/fastpath}"
 }
 
 stop_store() {

@@ -80,8 +80,10 @@ def nodes(world: World) -> None:
 
 def splits(world: World) -> None:
     with world.stage.phase(f"{SPLIT_GROUPS} splits", PLANNED):
-        for group in range(1, SPLIT_GROUPS + 1):
-            world.machines.fastpath(f"cluster split {group}")
+        for _ in range(SPLIT_GROUPS):
+            groups = [each for each in json.loads(world.machines.fastpath("--json cluster status"))["groups"] if each["group"]]
+            widest = max(groups, key=lambda each: int(each["last_bucket"] - each["first_bucket"]))
+            world.machines.fastpath(f"cluster split {widest['group']}")
 
 
 def index(world: World) -> None:

@@ -76,11 +76,11 @@ class Application(unittest.TestCase):
         tiny = "--items 500 --rate 100 --seconds 0.3 --rounds 1 --steps 1 --warmup 1".split()
         text = subprocess.check_output([ROOT / "bench/application", "--bin", BIN, "--workloads", "A B C D E F mix",
                                         "--clients", "sdk driver-strong boto3 pydriver-strong", *tiny],
-                                       env=os.environ | {"FASTPATH_BENCH_PORT": str(free_ports(100))}, text=True)
+                                       env=os.environ | {"FASTPATH_BENCH_PORT": str(free_ports(140))}, text=True)
         print(text)
         self.assertIn("The ledgers added up in every store.", text)
         peaks = [table.splitlines()[2:] for table in text.split("\n\n") if "full load" in table]
-        self.assertEqual([len(rows) for rows in peaks], [14, 14, 14, 9, 9, 9, 14])
+        self.assertEqual([len(rows) for rows in peaks], [18, 18, 18, 11, 11, 11, 18])
         for cells in (row.split(" | ") for rows in peaks for row in rows):
             self.assertRegex(cells[-2], r"^(none|\d+ Starved|\d+ TransactionCanceledException)$", cells)  # Conflicts may happen.
 

@@ -31,10 +31,11 @@ class IndexTablesTest(unittest.TestCase):
         shapes = {"3x16": {"index-64": runs(900), "table-64": runs(1000)},
                   "3x1000": {"index-64": runs(1600), "table-64": runs(2000)}}
         folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        (folder / "indexes.txt").write_text("\n".join([*index_tables.writes({"3x16": WRITES}), *index_tables.scale(shapes)]))
+        (folder / "indexes.txt").write_text("\n".join([*index_tables.writes({"3x2": WRITES}), *index_tables.scale(shapes)]))
+        (folder / "indexes-16.txt").write_text("\n".join(index_tables.writes({"3x16": WRITES | {"async": runs(400)}})))
         self.assertEqual(list(page.index_queries(folder))[1:],
                          ["| 16 | 900 | 1,000 | 0.90 |", "| 1,000 | 1,600 | 2,000 | 0.80 |"])
-        self.assertEqual(list(page.index_writes(folder))[-2], "| the index key changes, async | 550 | 0.55 | 2.20 |")
+        self.assertEqual(list(page.index_writes(folder))[-2], "| the index key changes, async | 550 | 0.55 | 2.20 | 400 | 0.40 | 2.20 |")
 
     def test_a_fill_reports_its_speed_and_the_failed_writes(self):
         results = {"before": runs(2000), "during": runs(2000, 1000, refused=1), "fill": [{"items": 10**7, "ms": 2_000_000}]}

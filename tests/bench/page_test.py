@@ -57,15 +57,17 @@ class PageTest(unittest.TestCase):
         self.assertIn("| 64 writes | 12,000 (0.50/12.3) | 7,000 (0.50/12.3) | 8,000 ", list(page.rates(self.folder))[1])
 
     def test_an_application_gets_one_row_for_each_store_and_workload(self):
-        self.keep("application", ["All on 2 cores.", "", "| mix, equal load | p50 ms | p99 ms |", "|---|---|---|",
-                                  "| postgres | 0.50 (0.25) | failed |", "", "| mix, equal load: p50/p99 ms | sale |", "|---|---|", "",
+        self.keep("application", ["All on 2 cores.", "", "| mix, equal load | p50 ms | p99 ms | callers | servers |",
+                                  "|---|---|---|---|---|",
+                                  "| postgres | 0.50 (0.25) | failed | 410 (0.50) | 1,030 (0.70) |", "",
+                                  "| mix, equal load: p50/p99 ms | sale |", "|---|---|", "",
                                   "| mix, a lone caller | p50 ms | p99 ms |", "|---|---|---|", "| python | 0.20 (1.00) | 0.90 (1.00) |", "",
                                   "| mix, full load | limited | peak | callers | servers |", "|---|---|---|---|---|",
                                   "| python |  | 2,000 (1.00) | 600 (1.00) | 300 (1.00) |",
                                   "| postgres, pool of 8 | none found | 6,543 (3.10) | 120 (0.20) | 95 (0.31) |"])
         self.assertEqual(list(page.application(self.folder))[2:],
-                         ["| mix | python |  | 0.20/0.90 | 2,000 | 600 | 300 |",
-                          "| mix | postgres | 0.50/failed |  | 6,540 | 120 | 95.0 |"])
+                         ["| mix | python |  | 0.20/0.90 | 2,000 | 600 | 300 |  |",
+                          "| mix | postgres | 0.50/failed |  | 6,540 | 120 | 95.0 | 410/1,030 |"])
 
     def test_an_item_is_compared_with_sql_on_the_same_servers(self):
         for side, pages, cores, lag_ns in (("sql-alone", 5000, 1.5, 0), ("sql-standbys", 4000, 1.6, 0),
@@ -119,14 +121,16 @@ class PageTest(unittest.TestCase):
     def test_contended_calls_show_each_way_and_hide_no_failure(self) -> None:
         runs = {(case, callers, way): {"calls": tally(rate * callers)}
                 for case in reversed(page.CONTENDED) for callers in (1, 16, 64)
-                for way, rate in (("postgres", 10), ("sdk", 20), ("cpp", 100 if case == "sale-1" else 30))}
+                for way, rate in (("postgres", 10), ("sdk", 20), ("sdk-16", 5), ("cpp-16", 6), ("cpp", 100 if case == "sale-1" else 30))}
         runs["transfer-2", 64, "sdk"] = {"calls": tally(970, conflicts=20, timed_out=10)}
-        for way, gets in (("cpp", tally(49)), ("sdk", tally(0, conflicts=5)), ("postgres", tally(48))):
+        for way, gets in (("cpp", tally(49)), ("sdk", tally(0, conflicts=5)), ("postgres", tally(48)),
+                          ("cpp-16", tally(47)), ("sdk-16", tally(46))):
             runs["side", 16, way] = {"calls": tally(300), "updates": tally(50), "gets": gets}
         self.keep("contention", ["Medians of 3 rounds.", "", contention_tables.tables([
             {"case": case, "callers": callers, "way": way, "result": result} for (case, callers, way), result in runs.items()])])
         _, one_product, *_, accounts, updates, transact_gets = page.contention(self.folder)
-        self.assertEqual(one_product, "| one product | 16 | 1,600 (0.50/12.3) | 320 (0.50/12.3) | 160 (0.50/12.3) |")
+        self.assertEqual(one_product, "| one product | 16 | 1,600 (0.50/12.3) | 320 (0.50/12.3) | 160 (0.50/12.3) | "
+                                      "96.0 (0.50/12.3) | 80.0 (0.50/12.3) |")
         self.assertIn("| two accounts | 64 | 1,920 (0.50/12.3) | 970 (0.50/12.3); 2 % conflicts; 1 % timed out | 640 ", accounts)
         self.assertIn("| 16 | 50.0 (0.50/12.3) | 50.0 ", updates)
         self.assertIn("| 16 | 49.0 (0.50/12.3) | 0; 100 % conflicts | 48.0 ", transact_gets)
