@@ -1,4 +1,4 @@
-// caller.js ITEMS PROCESS PROCESSES: one process of the application, which bench/application_callers.py controls.
+// caller.js ITEMS PROCESS PROCESSES: one process of the application, which bench/application_parts/application_callers.py controls.
 'use strict';
 
 const { Application } = require('./application');

@@ -1,4 +1,4 @@
-// Remembers one process's writes to each row. bench/application_ledger.py checks a store against the ledgers of all processes.
+// Remembers one process's writes to each row. bench/application_parts/application_ledger.py checks a store against the ledgers of all processes.
 // It grows with the rows, as the store does.
 'use strict';
 

@@ -2,8 +2,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "bench/contended/shop.h"
-#include "bench/keys.h"
-#include "bench/program.h"
+#include "bench/generator/keys.h"
+#include "bench/generator/program.h"
 #include "client/client.h"
 #include "client/pages.h"
 

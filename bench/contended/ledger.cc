@@ -5,7 +5,7 @@
 #include <span>
 
 #include "absl/strings/str_cat.h"
-#include "bench/keys.h"
+#include "bench/generator/keys.h"
 
 namespace fastpath::bench {
 namespace {

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "bench/target.h"
+#include "bench/generator/target.h"
 
 namespace fastpath::bench {
 

@@ -7,7 +7,7 @@
 #include "absl/strings/str_format.h"
 #include "bench/contended/recorder.h"
 #include "bench/contended/shop.h"
-#include "bench/program.h"
+#include "bench/generator/program.h"
 
 namespace fastpath::bench {
 namespace {

@@ -3,9 +3,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "bench/contended/shop.h"
-#include "bench/keys.h"
+#include "bench/generator/keys.h"
+#include "bench/generator/program.h"
 #include "bench/peers/peers.h"
-#include "bench/program.h"
 
 namespace fastpath::bench {
 namespace {

@@ -11,9 +11,9 @@
 #include <vector>
 
 #include "bench/contended/ledger.h"
-#include "bench/histogram.h"
-#include "bench/keys.h"
-#include "bench/target.h"
+#include "bench/generator/histogram.h"
+#include "bench/generator/keys.h"
+#include "bench/generator/target.h"
 
 namespace fastpath::bench {
 

@@ -1,8 +1,8 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/substitute.h"
 #include "bench/contended/shop.h"
-#include "bench/keys.h"
-#include "bench/sdk_callers.h"
+#include "bench/generator/keys.h"
+#include "bench/generator/sdk_callers.h"
 
 namespace fastpath::bench {
 namespace {

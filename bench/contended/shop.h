@@ -16,7 +16,7 @@
 #include <vector>
 
 #include "bench/contended/ledger.h"
-#include "bench/target.h"
+#include "bench/generator/target.h"
 
 namespace fastpath::bench {
 

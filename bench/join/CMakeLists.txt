@@ -1,5 +1,5 @@
 # The load of the parts `page` and `fresh` of bench/hybrid.
 add_executable(fastpath-bench-join callers.cc changes.cc items.cc main.cc processor_time.cc saver.cc shop.cc
-               ../sdk_callers.cc ../peers/epoll.cc)
+               ../generator/sdk_callers.cc ../peers/epoll.cc)
 target_link_libraries(fastpath-bench-join PRIVATE fastpath_bench_parts fastpath_repository)
 fastpath_units(fastpath-bench-join)

@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "bench/generator/program.h"
 #include "bench/join/shop.h"
-#include "bench/program.h"
 
 namespace fastpath::bench {
 

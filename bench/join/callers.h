@@ -13,10 +13,10 @@
 #include <string>
 #include <thread>
 
-#include "bench/histogram.h"
+#include "bench/generator/histogram.h"
+#include "bench/generator/keys.h"
+#include "bench/generator/target.h"
 #include "bench/join/items.h"
-#include "bench/keys.h"
-#include "bench/target.h"
 
 namespace fastpath::bench {
 

@@ -2,8 +2,8 @@
 
 #include <random>
 
-#include "bench/keys.h"
-#include "bench/program.h"
+#include "bench/generator/keys.h"
+#include "bench/generator/program.h"
 
 namespace fastpath::bench {
 namespace {

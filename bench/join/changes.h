@@ -12,10 +12,10 @@
 #include <thread>
 #include <vector>
 
-#include "bench/histogram.h"
+#include "bench/generator/histogram.h"
+#include "bench/generator/target.h"
 #include "bench/join/items.h"
 #include "bench/join/shop.h"
-#include "bench/target.h"
 
 namespace fastpath::bench {
 

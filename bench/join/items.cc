@@ -6,7 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "bench/program.h"
+#include "bench/generator/program.h"
 
 namespace fastpath::bench {
 

@@ -8,11 +8,11 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_split.h"
+#include "bench/generator/program.h"
 #include "bench/join/callers.h"
 #include "bench/join/changes.h"
 #include "bench/join/processor_time.h"
 #include "bench/join/saver.h"
-#include "bench/program.h"
 #include "client/hybrid/wait/http.h"
 
 namespace fastpath::bench {

@@ -8,9 +8,9 @@
 #include <optional>
 #include <string>
 
+#include "bench/generator/sdk_callers.h"
 #include "bench/join/items.h"
 #include "bench/join/shop.h"
-#include "bench/sdk_callers.h"
 
 namespace fastpath::bench {
 

@@ -1,7 +1,7 @@
 #include "bench/join/shop.h"
 
 #include "absl/strings/str_cat.h"
-#include "bench/program.h"
+#include "bench/generator/program.h"
 
 namespace fastpath::bench {
 

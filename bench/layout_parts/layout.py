@@ -78,7 +78,7 @@ class Layout:
         cluster, _ = self.loaded
         port = from_tests("support/node").free_ports(1)
         launch(self._stack, str(self.folder / "s3"), "setpriv", "--pdeathsig=KILL", sys.executable, "-B",
-               ROOT / "bench/far_s3.py", port, self.setting.round_trip_ms)
+               ROOT / "bench/backup_parts/far_s3.py", port, self.setting.round_trip_ms)
         await_port(port)
         cluster.variables["AWS_ENDPOINT_URL_S3"] = f"http://127.0.0.1:{port}"
         return cluster, timed(cluster, "backup", "create", BACKUPS, "--rate", "0", "--quiet")

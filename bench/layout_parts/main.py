@@ -6,7 +6,7 @@ import statistics
 import sys
 from collections.abc import Iterator
 
-from index_tables import header, row
+from reports.index_tables import header, row
 from layout_parts.cases import CASES
 from layout_parts.layout import Layout, Setting
 

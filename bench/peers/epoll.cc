@@ -7,7 +7,7 @@
 #include <array>
 #include <cerrno>
 
-#include "bench/program.h"
+#include "bench/generator/program.h"
 
 namespace fastpath::bench {
 namespace {

@@ -4,7 +4,7 @@
 
 #include <cstdint>
 
-#include "bench/target.h"
+#include "bench/generator/target.h"
 
 namespace fastpath::bench {
 

@@ -11,10 +11,10 @@
 #include <vector>
 
 #include "bench/floor/wire.h"
-#include "bench/keys.h"
+#include "bench/generator/keys.h"
+#include "bench/generator/program.h"
 #include "bench/peers/epoll.h"
 #include "bench/peers/peers.h"
-#include "bench/program.h"
 
 namespace fastpath::bench {
 namespace {

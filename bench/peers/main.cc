@@ -1,8 +1,8 @@
 // fastpath-bench-peers: the same load on other stores, and on the floor. See --help
 // and bench/README.md.
 #include "absl/strings/str_split.h"
+#include "bench/generator/program.h"
 #include "bench/peers/peers.h"
-#include "bench/program.h"
 
 namespace {
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "bench/target.h"
+#include "bench/generator/target.h"
 
 namespace fastpath::bench {
 

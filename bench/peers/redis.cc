@@ -7,10 +7,10 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "bench/keys.h"
+#include "bench/generator/keys.h"
+#include "bench/generator/program.h"
 #include "bench/peers/epoll.h"
 #include "bench/peers/peers.h"
-#include "bench/program.h"
 
 namespace fastpath::bench {
 namespace {

@@ -4,8 +4,8 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_format.h"
-#include "bench/histogram.h"
-#include "bench/keys.h"
+#include "bench/generator/histogram.h"
+#include "bench/generator/keys.h"
 #include "bench/repository/mix.h"
 
 namespace fastpath::bench {

@@ -8,8 +8,8 @@
 #include <thread>
 
 #include "absl/strings/str_format.h"
-#include "bench/histogram.h"
-#include "bench/keys.h"
+#include "bench/generator/histogram.h"
+#include "bench/generator/keys.h"
 
 namespace fastpath::bench {
 namespace {

@@ -42,7 +42,7 @@ class Machines:
         self._place.environment.update(
             PATH=f"{pathlib.Path(__file__).with_name('stand_ins')}:{self._place.environment['PATH']}", FASTPATH_MEMORY_SHARE="1/6",
             SHIM=str(programs() / "libfastpath_disk_shim.so"), FASTPATH_TLS_CA=self.ca_file, FASTPATH_KEY_FILE=str(self._etc / "admin.key"))
-        self.s3 = launch(stack, "s3", sys.executable, "-B", ROOT / "bench/far_s3.py", S3_PORT, 30, network.ROUTER)
+        self.s3 = launch(stack, "s3", sys.executable, "-B", ROOT / "bench/backup_parts/far_s3.py", S3_PORT, 30, network.ROUTER)
         self.sh(r"umask 077; printf '[default]\naws_access_key_id = year\naws_secret_access_key = year\n' >s3.credentials")
         for host in self.hosts:
             self.prepare(host, installed)

@@ -5,7 +5,7 @@ import contextlib
 import pathlib
 import subprocess
 
-from application_callers import Callers, Way
+from application_parts.application_callers import Callers, Way
 
 from . import faults
 from .phases import Aim

@@ -5,8 +5,8 @@ import json
 import pathlib
 from collections.abc import Iterator
 
-from application_ledger import wrong_rows
-from application_tallies import Tally
+from application_parts.application_ledger import wrong_rows
+from application_parts.application_tallies import Tally
 
 from .machines import Machines
 from .tools import launch, programs

@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 
-from application_tallies import Run, Tally
+from application_parts.application_tallies import Run, Tally
 
 from .alerts import Alert
 

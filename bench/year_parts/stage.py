@@ -5,9 +5,9 @@ import math
 import time
 from collections.abc import Iterator, Sequence
 
-from application_callers import Caller, Callers
-from application_runs import check_answers
-from application_tallies import Run
+from application_parts.application_callers import Caller, Callers
+from application_parts.application_runs import check_answers
+from application_parts.application_tallies import Run
 
 from .alerts import Alert
 from .phases import QUIET, Aim, Phase, each_second

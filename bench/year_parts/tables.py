@@ -4,7 +4,7 @@ import math
 from collections import Counter
 from collections.abc import Iterator, Sequence
 
-from index_tables import header, row
+from reports.index_tables import header, row
 
 from .alerts import Alert
 from .phases import QUIET, Phase, usual_p99_ms

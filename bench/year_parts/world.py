@@ -4,7 +4,7 @@ import argparse
 import contextlib
 from collections.abc import Iterator
 
-from application_callers import Caller, Callers, Way
+from application_parts.application_callers import Caller, Callers, Way
 
 from .alerts import Prometheus, by_host
 from .machines import BALANCER, Machines

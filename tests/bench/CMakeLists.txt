@@ -32,7 +32,7 @@ endif()
 # gives it the warnings and clang-tidy.
 find_path(FASTPATH_CALLGRIND_INCLUDE valgrind/callgrind.h)
 if(FASTPATH_CALLGRIND_INCLUDE)
-  add_library(stepped_clock OBJECT ${PROJECT_SOURCE_DIR}/bench/stepped_clock.cc)
+  add_library(stepped_clock OBJECT ${PROJECT_SOURCE_DIR}/bench/instruction_parts/stepped_clock.cc)
 endif()
 if(CMAKE_BUILD_TYPE STREQUAL "Release" AND FASTPATH_UNITS AND NOT FASTPATH_SANITIZE) # The budget is for this build.
   add_test(NAME bench_instructions COMMAND ${PROJECT_SOURCE_DIR}/bench/instructions --bin $<TARGET_FILE_DIR:fastpathd>)

@@ -10,10 +10,10 @@ import unittest
 from unittest import mock
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "bench"))
-from application_ledger import torn_sales, wrong_rows  # noqa: E402
-from application_runs import Store, check_answers, highest_rate, measure  # noqa: E402
-from application_tables import Result, tables  # noqa: E402
-from application_tallies import Run  # noqa: E402
+from application_parts.application_ledger import torn_sales, wrong_rows  # noqa: E402
+from application_parts.application_runs import Store, check_answers, highest_rate, measure  # noqa: E402
+from application_parts.application_tables import Result, tables  # noqa: E402
+from application_parts.application_tallies import Run  # noqa: E402
 
 
 def tally(micros: dict[int, int], stale: int = 0, unanswered: int = 0, **failures: int) -> dict[str, object]:

@@ -14,7 +14,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE.parent / "support"), str(HERE.parents[1] / "bench")]
 import effort  # noqa: E402
 import npm  # noqa: E402
-from application_callers import Callers, Way  # noqa: E402
+from application_parts.application_callers import Callers, Way  # noqa: E402
 from node import ROOT, TIMEOUT_S, free_ports  # noqa: E402
 
 BIN = pathlib.Path(os.environ["FASTPATH_BIN"]).resolve()

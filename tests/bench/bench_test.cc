@@ -9,9 +9,9 @@
 #include <thread>
 #include <vector>
 
-#include "bench/histogram.h"
-#include "bench/keys.h"
-#include "bench/load.h"
+#include "bench/generator/histogram.h"
+#include "bench/generator/keys.h"
+#include "bench/generator/load.h"
 
 namespace fastpath::bench {
 namespace {

@@ -6,7 +6,7 @@ import unittest
 from typing import Any
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "bench"))
-import calls_table  # noqa: E402
+from reports import calls_table  # noqa: E402
 
 
 def line(build: str, rate: int, nodes_us: int, gateway_us: int) -> dict[str, Any]:

@@ -5,7 +5,7 @@ import sys
 import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "bench"))
-import contention_tables  # noqa: E402
+from reports import contention_tables  # noqa: E402
 
 
 def tally(rate: int, conflicts: int = 0, timed_out: int = 0, max_ms: int = 9) -> dict[str, int]:

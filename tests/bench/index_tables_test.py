@@ -6,8 +6,8 @@ import tempfile
 import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "bench"))
-import index_tables  # noqa: E402
-import page  # noqa: E402
+from reports import index_tables  # noqa: E402
+from reports import page  # noqa: E402
 
 
 def runs(*rates, refused=0, p50_ms=1):

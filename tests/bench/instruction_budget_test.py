@@ -10,8 +10,8 @@ import unittest
 
 BENCH = pathlib.Path(__file__).resolve().parents[2] / "bench"
 sys.path.insert(0, str(BENCH))
-import instruction_runs  # noqa: E402
-from instruction_budget import Profile, read_profile  # noqa: E402
+from instruction_parts import instruction_runs  # noqa: E402
+from instruction_parts.instruction_budget import Profile, read_profile  # noqa: E402
 
 CALLGRIND = """events: Ir sysCount sysTime
 summary: 1000 4 9

@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include "bench/keys.h"
+#include "bench/generator/keys.h"
 
 namespace fastpath::bench {
 namespace {

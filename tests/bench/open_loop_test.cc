@@ -1,6 +1,6 @@
 // The open loop must count the waiting that a stalled store causes. Time is simulated, and the
 // store is a fake that stalls.
-#include "bench/open_loop.h"
+#include "bench/generator/open_loop.h"
 
 #include <gtest/gtest.h>
 

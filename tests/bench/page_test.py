@@ -9,16 +9,16 @@ import unittest
 
 BENCH = pathlib.Path(__file__).resolve().parents[2] / "bench"
 sys.path[:0] = [str(BENCH), str(BENCH / "join")]
-import archive_runs  # noqa: E402
-import background_table  # noqa: E402
-import beyond_memory_table  # noqa: E402
-import contention_tables  # noqa: E402
+from backup_parts import archive_runs  # noqa: E402
+from reports import background_table  # noqa: E402
+from reports import beyond_memory_table  # noqa: E402
+from reports import contention_tables  # noqa: E402
 import fresh_table  # noqa: E402
-import page  # noqa: E402
-import stream_tables  # noqa: E402
-import summary  # noqa: E402
+from reports import page  # noqa: E402
+from reports import stream_tables  # noqa: E402
+from reports import summary  # noqa: E402
 import table as join_table  # noqa: E402
-import trigger_runs  # noqa: E402
+from trigger_parts import trigger_runs  # noqa: E402
 
 
 def figures(rate):

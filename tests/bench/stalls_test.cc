@@ -1,9 +1,9 @@
-#include "bench/stalls.h"
+#include "bench/generator/stalls.h"
 
 #include <gtest/gtest.h>
 
-#include "bench/host_watch.h"
-#include "bench/open_loop.h"
+#include "bench/generator/host_watch.h"
+#include "bench/generator/open_loop.h"
 
 namespace fastpath::bench {
 namespace {

@@ -5,8 +5,8 @@ import sys
 import unittest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../bench"))
-import size_table  # noqa: E402
-import summary  # noqa: E402
+from reports import size_table  # noqa: E402
+from reports import summary  # noqa: E402
 
 
 def line(system, operation, in_flight, rate, p50=1.0, round_number=1):

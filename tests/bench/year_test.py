@@ -11,7 +11,7 @@ import unittest
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE.parent / "support"), str(HERE.parents[1] / "bench")]
 import effort  # noqa: E402
-from application_tallies import Run  # noqa: E402
+from application_parts.application_tallies import Run  # noqa: E402
 from node import ROOT, folder  # noqa: E402
 from year_parts.alerts import Alert  # noqa: E402
 from year_parts.phases import NOT_FRESH, PLANNED, PLANNED_FOR_PAIR, Aim, Phase  # noqa: E402

@@ -18,8 +18,8 @@ PURE_HEADERS = ("partition/api.pb.h", "partition/command.pb.h")
 BUILT_ON_DEMAND = ("bench/peers/", "bench/floor/", "tests/package/host/", "tests/package/outside/")
 
 # These scripts are older than the check by mypy and do not pass it. Never add one.
-UNTYPED = {"bench/flame.py", "bench/gateway_requests.py", "bench/size_table.py", "bench/space_runs.py",
-           "bench/start_runs.py", "bench/summary.py"}
+UNTYPED = {"bench/reports/flame.py", "bench/gateway_parts/gateway_requests.py", "bench/reports/size_table.py",
+           "bench/storage_parts/space_runs.py", "bench/storage_parts/start_runs.py", "bench/reports/summary.py"}
 
 # Outside libraries by the beginning of an include's path.
 LIBRARIES = {

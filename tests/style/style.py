@@ -318,7 +318,9 @@ def check_types(tree):
     folders = {}  # mypy refuses two scripts of one name in one run.
     for path in tree.paths:
         if not path.startswith("tests/") and is_script(tree, path, ".py", rb"python"):
-            folders.setdefault(os.path.dirname(path), []).append(path)
+            folder = os.path.dirname(path)
+            in_package = f"{folder}/__init__.py" in tree.paths  # Neighbouring packages share a run.
+            folders.setdefault(os.path.dirname(folder) if in_package else folder, []).append(path)
     errors = [line for scripts in folders.values() for line in mypy_errors(tree, scripts)]
     yield from (line for line in errors if line.partition(":")[0] not in rules.UNTYPED)
     for path in sorted(rules.UNTYPED.intersection(tree.paths) - {line.partition(":")[0] for line in errors}):

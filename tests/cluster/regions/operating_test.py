@@ -12,7 +12,7 @@ import time
 import unittest
 
 sys.path[1:1] = [str(pathlib.Path(__file__).resolve().parents[3] / path) for path in ("tests/support", "tests/cluster/deployment", "bench")]
-from balancer import Balancer, Caller, sdk  # noqa: E402
+from region_parts.balancer import Balancer, Caller, sdk  # noqa: E402
 from node import ROOT, folder, free_ports  # noqa: E402
 from place import BIN, SMALL_LOG, blocks_of, effort, eventually  # noqa: E402
 from regions import Regions  # noqa: E402

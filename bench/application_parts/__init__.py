@@ -1,0 +1,1 @@
+"""The runs, checks and tables of bench/application. The application itself is in app/."""

@@ -1,0 +1,1 @@
+"""The runs of bench/backup, and its S3 server."""

@@ -1,0 +1,1 @@
+"""Signed requests of DynamoDB's API, and the runs that send them."""

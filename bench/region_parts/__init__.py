@@ -1,0 +1,1 @@
+"""The runs of bench/regions and bench/mirror, which have two clusters."""

@@ -1,0 +1,1 @@
+"""The runs of bench/space and bench/start."""
