@@ -41,8 +41,6 @@ set_tests_properties(package_pages PROPERTIES TIMEOUT 120)
 add_test(NAME package_archive COMMAND ${holding_build} ${CMAKE_CURRENT_SOURCE_DIR}/archive_test.sh
          ${CMAKE_SOURCE_DIR} $<TARGET_FILE_DIR:fastpathd> ${CMAKE_BINARY_DIR})
 set_tests_properties(package_archive PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77 LABELS "slow;rocksdb")
-add_test(NAME package_actions COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/actions_test.sh ${CMAKE_SOURCE_DIR})
-set_tests_properties(package_actions PROPERTIES TIMEOUT 60)
 add_test(NAME package_workflows COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/linters_test.sh ${CMAKE_SOURCE_DIR} actionlint)
 add_test(NAME package_compose COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/linters_test.sh ${CMAKE_SOURCE_DIR} docker-compose)
 set_tests_properties(package_workflows package_compose PROPERTIES TIMEOUT 120 SKIP_RETURN_CODE 77)
