@@ -199,7 +199,8 @@ class Lanes(OneNode):
         return worker
 
     def test_batches_of_one_shard_run_at_once_and_sigterm_lets_all_end(self) -> None:
-        self.put(*"abcabc", do="wait")
+        for version in "12":  # A put that changes nothing leaves no record.
+            self.put(*"abc", do="wait", version=version)
         worker = self.start_lanes("--batch-size=2")
         expected = {("a", "a"), ("b", "b"), ("c", "c")}
         eventually("three handlers have an event", lambda: set(map(tuple, self.events("seen"))) == expected)
