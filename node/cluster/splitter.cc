@@ -72,6 +72,26 @@ command::PlanSplits StepOf(const api::ClusterRequest::Split& split) {
   return step;
 }
 
+// Shows the splits that the present nodes will cause, once they have stayed for long enough.
+void AnnounceSplitsForNodes(const partition::StateMachine& meta, const placement::Layout& layout,
+                            const placement::Growth& growth, api::SplitsStatus& status) {
+  placement::Growth at_once(/*lasting_s=*/0);
+  std::vector<placement::SplitCandidate> none;
+  at_once.Judge(layout, none);
+  for (const api::GroupDescriptor& group : meta.map().groups()) {
+    if (group.group() == raft::kMetaGroup || meta.placement().splits.contains(group.group()))
+      continue;
+    const uint32_t buckets = group.last_bucket() - group.first_bucket() + 1;
+    if (!at_once.TooWide(buckets) || growth.TooWide(buckets)) continue;
+    api::SplitsStatus::Pending& pending = *status.add_pending();
+    pending.mutable_order()->set_group(GroupIdOf(group));
+    pending.mutable_order()->set_reason(api::SplitOrder::SIZE);
+    pending.set_waits_for(
+        "only after the added nodes have stayed for a while; `fastpath cluster split` does not "
+        "wait");
+  }
+}
+
 }  // namespace
 
 Splitter::Splitter(const Environment& environment, const Census* census, std::function<void()> wake)
@@ -399,9 +419,9 @@ void Splitter::Describe(const Replica& meta, api::ClusterResult& result) const {
     return group.group() != raft::kMetaGroup &&
            growth_.TooWide(group.last_bucket() - group.first_bucket() + 1);
   };
-  if (!status.manual() && status.waits_for().empty() &&
-      std::ranges::any_of(state.map().groups(), too_wide)) {
-    result.set_settled(false);
+  if (state.placement().grows && !status.manual() && status.waits_for().empty()) {
+    if (std::ranges::any_of(state.map().groups(), too_wide)) result.set_settled(false);
+    AnnounceSplitsForNodes(state, census_->LayoutOf(state), growth_, status);
   }
   for (const auto& [number, order] : state.placement().splits) {
     api::SplitsStatus::Pending& pending = *status.add_pending();

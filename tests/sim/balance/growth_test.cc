@@ -153,10 +153,12 @@ TEST(GrowingCluster, AReplacementSplitsNothingAndTheRuleOutlivesTheFounder) {
   Fleet fleet(WithoutGroups(6, /*lasting_s=*/5), 3);
   fleet.Join(3);
   fleet.RunFor(20 * kSecond);
+  EXPECT_EQ(fleet.Manage().cluster().splits().pending_size(), 2);  // The operator is told.
   ASSERT_EQ(fleet.SetState(fleet.IdOf(0), api::NodeSettings::DRAINING).code(), api::OK);
   fleet.RunFor(70 * kSecond);
   Fleet::ExpectEven(fleet.Settle(4));
   EXPECT_EQ(fleet.DataGroups().size(), 2u);
+  EXPECT_EQ(fleet.Manage().cluster().splits().pending_size(), 0);
   fleet.Join(4);
   fleet.Join(5);
   fleet.RunFor(30 * kSecond);
