@@ -138,7 +138,8 @@ class Handlers(OneNode):
 
     def test_old_records_go_to_s3(self) -> None:
         port = free_ports(1)
-        server = subprocess.Popen(["setpriv", "--pdeathsig=KILL", sys.executable, "-B", ROOT / "bench/backup_parts/far_s3.py", str(port), "0"])
+        server = subprocess.Popen(["setpriv", "--pdeathsig=KILL", sys.executable, "-B",
+                                   ROOT / "bench/backup_parts/far_s3.py", str(port), "0"])
         self.addCleanup(server.wait)
         self.addCleanup(server.kill)
         eventually("S3 listens", lambda: self.enterContext(socket.socket()).connect_ex(("127.0.0.1", port)) == 0)
