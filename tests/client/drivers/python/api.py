@@ -13,7 +13,7 @@ from support import ROOT, boto3, effort
 from fastpath_driver import _bundles, accelerate, status
 from fastpath_driver._hooks import OPERATIONS
 
-sys.path.insert(1, str(ROOT / "tests/gateway/python"))
+sys.path.insert(0, str(ROOT / "tests/gateway/python"))  # It comes first, since both folders have a test_bundles.py.
 import harness  # noqa: E402
 
 SDK_SHARE_LIMIT = 0.05
