@@ -375,13 +375,28 @@ class Constraints {
     }
   }
 
+  void CheckInOrderOfShape(const dom::element& value, const Shape& shape, const Place& place) {
+    for (const Member& member : shape.members) {
+      for (const dom::key_value_pair field : ObjectOf(value)) {
+        if (field.key != member.name || field.value.is_null()) continue;
+        Check(field.value, member.shape, Place{.above = &place, .member = member.name});
+      }
+    }
+  }
+
   void CheckStructure(const dom::element& value, const Shape& shape, const Place& place) {
+    const size_t earlier = violations_.size();
     std::bitset<kMembersLimit> present;
     for (const dom::key_value_pair field : ObjectOf(value)) {
       const Member* member = FindMember(shape, field.key);
       if (member == nullptr || field.value.is_null()) continue;
       present.set(static_cast<size_t>(member - shape.members.data()));
       Check(field.value, member->shape, Place{.above = &place, .member = member->name});
+    }
+    // SDKs write the members in different orders, and all must get the same message.
+    if (violations_.size() > earlier + 1) {
+      violations_.resize(earlier);
+      CheckInOrderOfShape(value, shape, place);
     }
     for (size_t i = 0; i < shape.members.size(); ++i) {
       const Member& member = shape.members[i];

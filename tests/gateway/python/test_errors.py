@@ -134,6 +134,10 @@ class Constraints(GatewayTest):
             self.assertIn(f"Value null at 'timeToLiveSpecification.{member}' failed to satisfy constraint: Member "
                           "must not be null", answer.message)
 
+    def test_the_order_of_members_does_not_change_the_message(self):
+        members = [("TableName", ""), ("Limit", 0), ("Select", "NO")]
+        self.assertEqual(call("Query", dict(members)).message, call("Query", dict(reversed(members))).message)
+
     def test_values_are_shown(self):
         answer = call("Query", {"TableName": self.range_table, "Limit": -1, "Select": "NO",
                                 "ReturnConsumedCapacity": "no",
