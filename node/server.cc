@@ -28,8 +28,12 @@ constexpr Micros kSignInLimit_us = 10'000'000;
 // client neither sends it again nor misses its deadline.
 constexpr Micros kTurnWaitLimit_us = 1'000'000;
 constexpr Micros kTurnWaitDivisor = 4;
-// Handshakes run on this thread, so their requests are spread over up to so many ticks.
-constexpr size_t kRenewalTicks = 1500;
+// A handshake takes this thread for milliseconds, so clients are asked for one at this distance.
+// Many clients share the longest time instead.
+constexpr Micros kRenewalGap_us = 150'000;
+constexpr Micros kAllRenewals_us = 30'000'000;
+// Nodes often get new certificates together. After this time, one renewal serves both ends.
+constexpr Micros kNodesRenewAfter_us = 1'200'000;
 constexpr size_t kSmallReplyBytes = 1024;
 constexpr size_t kCopiedReplyBytes = 4096;  // A larger reply is sent from its own buffer.
 constexpr size_t kUsualFrames = 16;         // More frames in one call cost an allocation.
@@ -57,7 +61,7 @@ struct Server::Session {
   size_t in_flight = 0;
   std::shared_ptr<Pass> pass;  // Long polls keep it.
   Micros welcome = 0;          // When it was accepted, or last seen not to be a stranger.
-  bool outdated = false;       // It is still to be asked for a new connection.
+  Micros renew_at = 0;         // It is then asked for a new connection. 0: never.
 };
 
 Server::Server(const Environment& environment, Network* network, Router* router,
@@ -351,10 +355,17 @@ void Server::Transmit(Session& session, Op op, const api::Reply& reply, size_t b
 }
 
 void Server::AskToRenew(bool only_nodes) {
+  const Micros gap =
+      std::min<Micros>(kRenewalGap_us, kAllRenewals_us / (std::ssize(sessions_) + 1));
+  Micros next_client = env_.clock->Monotonic();
+  Micros next_node = next_client + (only_nodes ? 0 : kNodesRenewAfter_us);
   for (const auto& [id, session] : sessions_) {
-    const Connection& connection = *session->connection;
-    if (!(only_nodes ? connection.node_key() : connection.exporter()).empty())
-      session->outdated = true;
+    if (session->renew_at != 0) continue;
+    if (!session->connection->node_key().empty()) {
+      session->renew_at = next_node += gap;
+    } else if (!only_nodes && !session->connection->exporter().empty()) {
+      session->renew_at = next_client += gap;
+    }
   }
 }
 
@@ -373,11 +384,10 @@ void Server::Tick() {
   }
   const size_t hard = env_.options->limits.reply_hard_bytes;
   reply_bytes_ = 0;
-  size_t notices = 1 + sessions_.size() / kRenewalTicks;
   for (auto it = sessions_.begin(); it != sessions_.end();) {
     Session& session = *it->second;
-    if (notices > 0 && std::exchange(session.outdated, false)) {
-      --notices;
+    if (session.renew_at != 0 && now >= session.renew_at) {
+      session.renew_at = 0;
       session.connection->Send(RenewalNotice());
     }
     const size_t unsent = session.connection->buffered_bytes();
