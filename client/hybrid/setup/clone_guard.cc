@@ -5,7 +5,6 @@
 #include <variant>
 #include <vector>
 
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/substitute.h"
 #include "client/hybrid/postgres/hazards.h"
@@ -15,6 +14,7 @@
 #include "client/hybrid/projector/bulletin.h"
 #include "client/hybrid/state/record_fields.h"
 #include "client/hybrid/workers/worker.h"
+#include "partition/model/hex.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -108,7 +108,7 @@ absl::StatusOr<ServerSign> ReplaySlot(Postgres& postgres, const PairConfig::Post
   std::vector<Witness> commits;
   for (int i = 0; i < rows->size(); ++i) {
     const absl::StatusOr<Message> message =
-        DecodeMessage(absl::HexStringToBytes(std::string(rows->text(i, 0))));
+        DecodeMessage(model::BytesOfHex(std::string(rows->text(i, 0))));
     if (!message.ok()) return message.status();
     if (const auto* begin = std::get_if<Begin>(&*message))
       commits.push_back({begin->commit, begin->committed});

@@ -4,11 +4,11 @@
 #include <utility>
 #include <variant>
 
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/postgres/catalog.h"
 #include "client/hybrid/postgres/pgoutput.h"
 #include "client/hybrid/rows/binding.h"
+#include "partition/model/hex.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -76,7 +76,7 @@ absl::Status SlotDeletions::Read() {
     if (!row.ok()) return row.status();
     if (!*row) break;
     const absl::StatusOr<Message> message =
-        DecodeMessage(absl::HexStringToBytes(std::string((*row)->text(0, 0))));
+        DecodeMessage(model::BytesOfHex(std::string((*row)->text(0, 0))));
     if (!message.ok()) return message.status();
     Take(*message);
     if (marks_.size() > kMarksLimit)
