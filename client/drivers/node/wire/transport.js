@@ -20,26 +20,41 @@ const LINE_BYTES = 160; // At most, without the parameters.
 const TRIES_PER_SOCKET = 4; // On average. With a full bundle on each socket, one Promise.all would overload a node.
 const REFUSED_MS = 60_000; // How long no bundles are sent after a refusal.
 
-/** Removes the first tries that fit one request. @param {Set<Try>} queue @param {number} most */
-function takeFrom(queue, most) {
-  /** @type {Try[]} */
-  const tries = [];
-  let bytes = 0;
-  for (const each of queue) {
-    bytes += LINE_BYTES + 3 * each.call.body.length; // UTF-8 has at most three bytes for a unit of UTF-16.
-    if (tries.length && (tries.length >= most || bytes > MAX_BUNDLE_BYTES || each.signer !== tries[0].signer)) break;
-    tries.push(each);
+class Queue {
+  /** @type {Set<Try>} */
+  #tries = new Set();
+
+  get size() {
+    return this.#tries.size;
   }
-  if (tries.length === queue.size) queue.clear();
-  else for (const each of tries) queue.delete(each);
-  return tries;
+
+  /** Returns the try's holder. @param {Try} each */
+  add(each) {
+    return this.#tries.add(each);
+  }
+
+  /** Removes the first tries that fit one request. @param {number} most */
+  take(most) {
+    /** @type {Try[]} */
+    const tries = [];
+    let bytes = 0;
+    for (const each of this.#tries) {
+      bytes += LINE_BYTES + 3 * each.call.body.length; // UTF-8 has at most three bytes for a unit of UTF-16.
+      if (tries.length && (tries.length >= most || bytes > MAX_BUNDLE_BYTES || each.signer !== tries[0].signer)) break;
+      tries.push(each);
+    }
+    // In V8 a cleared set's old table points to its next. That chain would keep every answer alive until a full collection.
+    if (tries.length === this.size) this.#tries = new Set();
+    else for (const each of tries) this.#tries.delete(each);
+    return tries;
+  }
 }
 
 class Transport {
   // Reads travel apart from writes, since a gateway gathers answers and a write waits for the disk.
-  /** @type {Set<Try>} */ #reads = new Set();
-  /** @type {Set<Try>} */ #writes = new Set();
-  /** @type {Set<Try>} */ #singles = new Set();
+  #reads = new Queue();
+  #writes = new Queue();
+  #singles = new Queue();
   #queues = [this.#writes, this.#reads, this.#singles];
   #turn = 0;
   /** @type {Connection[]} */
@@ -120,7 +135,7 @@ class Transport {
       this.#turn = (this.#turn + 1) % this.#queues.length;
       const queue = this.#queues[this.#turn];
       if (!queue.size) continue;
-      const tries = takeFrom(queue, queue !== this.#singles && this.bundles ? Math.min(MAX_BUNDLE_CALLS, this.#room) : 1);
+      const tries = queue.take(queue !== this.#singles && this.bundles ? Math.min(MAX_BUNDLE_CALLS, this.#room) : 1);
       this.#room -= tries.length;
       for (const each of tries) each.onEnd = this.#makeRoom;
       try {
