@@ -224,6 +224,8 @@ class Process {
     crashes_.Open(config_.data, /*counts_unclean_ends=*/trial_ == nullptr);
     config_.node.suspects = SuspectsIn({config_.data});
     HoldVersion();
+    // The handlers of connections to other regions are the client library's, and take no lock.
+    if (config_.node.region.peers.empty()) executor_.AllowBorrowing();
     // An idle group's time entries let its archives advance.
     config_.node.journal_time_every =
         std::min(config_.node.journal_time_every, config_.gateway.archive_interval_us);
@@ -244,7 +246,8 @@ class Process {
     node_ = std::make_unique<Node>(
         config_.node,
         Ports{&clock_, &random_, &executor_, &shortcut_, peers, disk_.get(), engine_.get(),
-              &secrets_, volume_.get(), &regions_, ThreadProcessorTime},
+              &secrets_, volume_.get(), &regions_,
+              [this] { return ThreadProcessorTime() + executor_.borrowed_us(); }},
         NodeCallbacks());
     crashes_.SetIdentity(&node_->identity());
     return absl::OkStatus();
@@ -294,7 +297,10 @@ class Process {
     return absl::OkStatus();
   }
 
-  HttpAnswer ServeAdmin(const std::string& path) { return AnswerAdmin(*node_, path, View()); }
+  HttpAnswer ServeAdmin(const std::string& path) {
+    const auto held = executor_.Hold();
+    return AnswerAdmin(*node_, path, View());
+  }
 
   ProcessView View() const {
     ProcessView view{.engine = &config_.engine, .background = backup_storage_->memory.get()};
@@ -530,6 +536,7 @@ class Process {
   }
 
   void OnSignal(int signal) {
+    const auto held = executor_.Hold();
     // Tools such as npm pass a Ctrl-C on, so it comes twice. A temporary folder must still go.
     if (stopping_ && trial_ != nullptr) return;
     if (stopping_) std::_Exit(130);

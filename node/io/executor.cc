@@ -2,6 +2,7 @@
 
 #include <time.h>
 
+#include <algorithm>
 #include <asio/executor_work_guard.hpp>
 #include <asio/post.hpp>
 
@@ -11,6 +12,8 @@ namespace fastpath::node {
 namespace {
 
 constexpr int kRoundsPerTurn = 6;
+// A borrower that took longer has lost its core, and that is no processor time.
+constexpr Micros kLongestBorrowing_us = 1'000;
 
 }  // namespace
 
@@ -51,6 +54,7 @@ void AsioExecutor::Post(Task task) {
 // a batch goes through its stages (pump, log, frames, sockets) in one go. Bounded,
 // so that sockets and timers get their turn.
 void AsioExecutor::RunTasks() {
+  const auto held = Hold();
   for (int round = 0; round < kRoundsPerTurn; ++round) {
     {
       std::lock_guard lock(mutex_);
@@ -71,6 +75,7 @@ void AsioExecutor::RunTasks() {
 void AsioExecutor::Yield(Task task) {
   yielded_.push_back(std::move(task));
   asio::post(context_, [this] {
+    const auto held = Hold();
     Task next = std::move(yielded_.front());
     yielded_.pop_front();
     std::move(next)();
@@ -100,6 +105,7 @@ void AsioExecutor::Arm() {
   alarm_.expires_at(BootClock::time_point(BootClock::duration(first)));
   alarm_.async_wait([this](const asio::error_code& error) {
     if (error) return;  // Armed anew for an earlier time.
+    const auto held = Hold();
     armed_for_ = 0;
     RunTimers();
   });
@@ -119,6 +125,23 @@ void AsioExecutor::Run() {
   process::PrepareThreadForCrash();
   auto work = asio::make_work_guard(context_);
   context_.run();
+  const auto held = Hold();  // The last borrower has left.
+}
+
+std::unique_lock<std::recursive_mutex> AsioExecutor::Hold() {
+  ++waiting_;
+  std::unique_lock held(logic_mutex_);
+  --waiting_;
+  return held;
+}
+
+void AsioExecutor::Borrow(absl::FunctionRef<void()> work) {
+  if (!lends_ || waiting_ > 0) return;
+  const std::unique_lock held(logic_mutex_, std::try_to_lock);
+  if (!held.owns_lock() || context_.stopped()) return;
+  const BootClock::time_point begun = BootClock::now();
+  work();
+  borrowed_us_ += std::min<Micros>((BootClock::now() - begun).count(), kLongestBorrowing_us);
 }
 
 void AsioExecutor::Stop() { context_.stop(); }

@@ -3,11 +3,12 @@
 // I/O is taken in. So an owner that posts its work handles a whole batch of
 // events in one go.
 //
-// Threads: Post from any; everything else from the thread inside Run().
+// Threads: Post from any; everything else from the thread inside Run(), or inside Borrow.
 #pragma once
 
 #include <asio/basic_waitable_timer.hpp>
 #include <asio/io_context.hpp>
+#include <atomic>
 #include <chrono>
 #include <deque>
 #include <map>
@@ -15,6 +16,7 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
+#include "absl/functional/function_ref.h"
 #include "raft/ports.h"
 
 namespace fastpath::node {
@@ -43,10 +45,23 @@ class AsioExecutor final : public Executor {
   void Run();   // Until Stop.
   void Stop();  // Any thread.
 
+  // Each asio handler keeps this lock while it touches the logic or one of its connections.
+  [[nodiscard]] std::unique_lock<std::recursive_mutex> Hold();
+  void AllowBorrowing() { lends_ = true; }  // Call it before any other thread uses the executor.
+  // Runs short work on the calling thread, as if it were a task. It does nothing if the executor's
+  // thread has the lock or waits for it, or after Stop.
+  void Borrow(absl::FunctionRef<void()> work);
+  Micros borrowed_us() const { return borrowed_us_; }
+
  private:
   void RunTasks();
   void RunTimers();
   void Arm();
+
+  std::recursive_mutex logic_mutex_;  // It outlives the handlers in context_.
+  std::atomic<int> waiting_ = 0;      // For that mutex.
+  bool lends_ = false;
+  Micros borrowed_us_ = 0;
 
   asio::io_context context_;
   asio::basic_waitable_timer<BootClock> alarm_;

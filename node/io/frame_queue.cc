@@ -20,6 +20,13 @@ void FrameQueue::Publish() {
   if (was_empty) Wake();
 }
 
+std::vector<std::string> FrameQueue::TakeBack() {
+  const std::lock_guard lock(mutex_);
+  if (!published_.empty()) return {};
+  for (const std::string& frame : added_) bytes_ -= frame.size();
+  return std::exchange(added_, {});
+}
+
 void FrameQueue::SetWake(std::function<void()> wake) {
   const std::lock_guard lock(wake_mutex_);
   wake_ = std::move(wake);

@@ -17,9 +17,11 @@ class FrameQueue {
   // Take ends with the frame that reaches this size.
   static constexpr size_t kTurnBytes = 64u << 10;
 
-  // The writer calls these two. The reader sees a frame only after Publish.
+  // The writer calls these. The reader sees a frame only after Publish.
   bool Add(std::string_view frame);  // True: it is the first since then.
   void Publish();
+  const std::vector<std::string>& added() const { return added_; }
+  std::vector<std::string> TakeBack();  // Returns the added frames, unless earlier ones still wait.
 
   // The reader calls these two. `wake` runs on either thread, and must cause a later Take. It is
   // set before the first frame, and is null once the reader is gone.

@@ -44,6 +44,7 @@ struct TcpNetwork::Listener : std::enable_shared_from_this<Listener> {
         [self = shared_from_this()](const asio::error_code& error, tcp::socket socket) {
           if (error == asio::error::operation_aborted || self->closed) return;
           if (error) return self->RetryLater();  // Out of descriptors: others will close some.
+          const auto held = self->shared->executor->Hold();
           self->gate.Admit(std::move(socket), self->shared->connections->accepted,
                            self->shared->options.connection_limit);
           self->Accept();
@@ -51,6 +52,7 @@ struct TcpNetwork::Listener : std::enable_shared_from_this<Listener> {
   }
 
   void Accepted(Socket socket) {
+    const auto held = shared->executor->Hold();
     on_accept(std::make_unique<TcpConnection>(shared->connections, std::move(socket),
                                               shared->options.preface, "",
                                               shared->options.frame_limit_bytes, true));
@@ -172,6 +174,7 @@ void TcpNetwork::Connect(const std::string& address,
   attempt->tls = shared_->options.tls.dialling;
   attempt->done = [shared = shared_, address,
                    done = std::move(done)](absl::StatusOr<Socket> socket) {
+    const auto held = shared->executor->Hold();
     if (!socket.ok()) {
       return done(absl::UnavailableError(
           absl::StrCat("cannot connect to ", address, ": ", socket.status().message())));

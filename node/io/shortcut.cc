@@ -1,6 +1,7 @@
 #include "node/io/shortcut.h"
 
 #include <google/protobuf/io/coded_stream.h>
+#include <google/protobuf/wire_format_lite.h>
 
 #include <algorithm>
 #include <array>
@@ -33,6 +34,17 @@ uint64_t IdOfFrame(std::string_view frame) {
   return in.ReadTag() == kIdTag && in.ReadVarint64(&id) ? id : 0;
 }
 
+bool FrameIsGet(std::string_view frame) {
+  using Wire = google::protobuf::internal::WireFormatLite;
+  google::protobuf::io::CodedInputStream in(reinterpret_cast<const uint8_t*>(frame.data()),
+                                            static_cast<int>(frame.size()));
+  while (const uint32_t tag = in.ReadTag()) {
+    if (Wire::GetTagFieldNumber(tag) == api::Request::kGetFieldNumber) return true;
+    if (!Wire::SkipField(&in, tag)) break;
+  }
+  return false;
+}
+
 }  // namespace
 
 // The state of a shortcut. Posted work keeps it alive after its ends are gone.
@@ -41,6 +53,7 @@ struct ShortcutNetwork::Pipe : std::enable_shared_from_this<Pipe> {
 
   // Runs on the node's thread. A gateway that takes no replies is not served, as with TCP.
   void ServeTurn() {
+    const auto held = logic->Hold();
     if (!node_open) return;
     if (replies.bytes() <= kPauseReadBytes) return Serve(requests.Take());
     logic->At(SystemClock().Monotonic() + kUnreadRepliesPause_us,
@@ -62,7 +75,14 @@ struct ShortcutNetwork::Pipe : std::enable_shared_from_this<Pipe> {
   // Runs on the gateway's thread. Operations never pass a sign-in. They also wait behind a probe,
   // so their replies cannot hide a blocked client port.
   void SendRequests() {
-    if (gateway_open && unanswered == 0) requests.Publish();
+    const std::vector<std::string>& added = requests.added();
+    if (!gateway_open || unanswered != 0 || added.empty()) return;
+    if (added.size() <= kShortcutFramesTogether && std::ranges::all_of(added, FrameIsGet)) {
+      logic->Borrow([this] {
+        if (replies.bytes() <= kPauseReadBytes) Serve(requests.TakeBack());
+      });
+    }
+    requests.Publish();
   }
 
   // Runs on the gateway's thread. False: there were none.
@@ -79,7 +99,7 @@ struct ShortcutNetwork::Pipe : std::enable_shared_from_this<Pipe> {
   FrameQueue replies;
   std::atomic<bool> claimed = false;
 
-  // These belong to the node's thread.
+  // These belong to the thread that holds the node's logic.
   std::function<void(std::span<const std::string_view>)> on_requests;
   bool node_open = true;
   bool serving = false;

@@ -33,6 +33,7 @@ struct TcpConnection::Core : std::enable_shared_from_this<Core> {
     if (accepted) ++shared->accepted;
   }
   ~Core() {
+    const auto held = shared->executor->Hold();
     if (accepted) --shared->accepted;
     Account(0, 0);
   }
@@ -55,6 +56,7 @@ struct TcpConnection::Core : std::enable_shared_from_this<Core> {
     if (reading || closed) return;
     reading = true;
     socket.WhenReadable([self = shared_from_this()](const asio::error_code& error) {
+      const auto held = self->shared->executor->Hold();
       self->reading = false;
       if (error) return self->Fail(error.message());
       self->Readable();
@@ -183,6 +185,7 @@ struct TcpConnection::Core : std::enable_shared_from_this<Core> {
   void WaitWritable() {
     writing = true;
     socket.WhenWritable([self = shared_from_this()](const asio::error_code& error) {
+      const auto held = self->shared->executor->Hold();
       self->writing = false;
       if (error) return self->Fail(error.message());
       self->Flush();

@@ -148,12 +148,28 @@ TEST_F(ShortcutTest, TheLastRepliesPrecedeTheClose) {
   EXPECT_TRUE(heard_ == sent_);
 }
 
+TEST_F(ShortcutTest, OnlyAFewGetsBorrowTheLogicAndTheyPassNoOthers) {
+  logic_.AllowBorrowing();
+  Open(shortcut_);
+  Ask(kReadId);
+  io_.poll();
+  EXPECT_EQ(heard_, sent_);
+  for (uint64_t i = 1; i < 18; ++i) Ask(kReadId + i);
+  io_.poll();
+  Ask(kReadId + 18);
+  io_.poll();
+  EXPECT_EQ(served_, 1u);
+  RunBoth([this] { return heard_.size() == sent_.size(); });
+  EXPECT_EQ(heard_, sent_);
+}
+
 TEST_F(ShortcutTest, TwoThreadsKeepTheOrderAndMayCloseUnderLoad) {
+  logic_.AllowBorrowing();
   Open(shortcut_);
   std::thread node_thread([this] { logic_.Run(); });
   for (uint64_t i = 0; i < 3000; ++i) {
     Ask(kReadId + i);
-    io_.poll();
+    if (i % 50 < 30) io_.poll();  // The others are too many to borrow the logic.
     while (heard_.size() + i % 50 < sent_.size()) home_.RunTurn();
   }
   channel_.reset();
