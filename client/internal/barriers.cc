@@ -10,7 +10,9 @@
 #include "client/internal/core.h"
 #include "client/internal/op.h"
 #include "partition/model/codec.h"
+#include "partition/model/key_schema.h"
 #include "partition/requests/aside_hashes.h"
+#include "partition/requests/barrier_index.h"
 #include "partition/requests/fresh.h"
 
 namespace fastpath::client::internal {
@@ -27,30 +29,35 @@ const api::QueryRequest& QueryOfRead(const api::Request& read) {
   return read.has_query_groups() ? read.query_groups().query() : read.query();
 }
 
-// The key of the table that is also the partition key of an index.
-enum class SharedKey : uint8_t { kNone, kPartition, kSort };
-
 // A table keeps its local indexes for life, and a global index keeps its keys as long as its space.
-// So an old description of the table's space will do.
-SharedKey SharedKeyOf(const api::Table* known, uint32_t space, const api::IndexRead& read) {
-  if (known == nullptr || known->space() != space) return SharedKey::kNone;
+// So an old description of the table's space will do. Null: the read has no index that is known.
+const api::Index* IndexOfFreshRead(const api::Request& request, const api::Table* known) {
+  if (known == nullptr) return nullptr;
+  const api::IndexRead& read =
+      request.has_scan() ? request.scan().index() : QueryOfRead(request).index();
   for (const api::Index& index : known->indexes()) {
-    if (index.name() != read.name()) continue;
-    if (index.local()) return SharedKey::kPartition;
-    if (index.space() != read.space() || !index.more_partition_keys().empty()) continue;
-    if (index.partition_key().name() == known->partition_key().name()) return SharedKey::kPartition;
-    if (index.partition_key().name() == known->sort_key().name()) return SharedKey::kSort;
+    if (index.name() == read.name() && (index.local() || index.space() == read.space()))
+      return &index;
   }
-  return SharedKey::kNone;
+  return nullptr;
 }
 
-bool MayBeAsideSortKey(const std::string& sort, const api::BarrierResult& barrier) {
-  const auto has = [&](uint64_t hash) {
-    return std::count(barrier.aside().begin(), barrier.aside().end(), hash) > 0;
-  };
-  const absl::StatusOr<uint64_t> asked = HashOfEncoded(sort);
-  return barrier.only_keys() || !asked.ok() || !has(requests::kAsideSortsListed) ||
-         has(requests::AsideSort(*asked));
+// Whether the read is a query of an index that has the table's partition key.
+bool IndexSharesPartition(const api::Request& read, const api::Table* known) {
+  const api::Index* index = IndexOfFreshRead(read, known);
+  if (index == nullptr || read.has_scan()) return false;
+  return index->local() || (index->more_partition_keys().empty() &&
+                            index->partition_key().name() == known->partition_key().name());
+}
+
+bool PassHasHash(const api::BarrierResult& pass, uint64_t hash) {
+  return std::count(pass.aside().begin(), pass.aside().end(), hash) > 0;
+}
+
+api::Reply SetAsideReply(std::string_view table) {
+  return requests::NotFreshReply(
+      table, api::NotFresh::SET_ASIDE,
+      "the read might include a row that is set aside. `fastpath-pair set-aside` lists such rows");
 }
 
 // The result is empty unless the condition allows just one sort key.
@@ -59,10 +66,42 @@ const std::string& OnlySortKeyOf(const api::SortCondition& sort) {
   return point ? sort.between().low() : sort.equal();
 }
 
+// The result has no keys unless the read goes to an index, and can reach any partition of the
+// table.
+api::BarrierRequest BarrierOfIndex(const api::Request& read, const api::Table* known) {
+  api::BarrierRequest barrier;
+  const api::Index* index = IndexOfFreshRead(read, known);
+  if (index == nullptr || IndexSharesPartition(read, known)) return barrier;
+  barrier.set_table(known->name());
+  const api::QueryRequest& query = QueryOfRead(read);  // A scan's is empty.
+  std::vector<std::string> values = {query.partition()};
+  if (!index->more_partition_keys().empty()) {
+    values.clear();
+    for (const std::string_view value : model::SplitKeyValues(query.partition()))
+      values.emplace_back(value);
+    values.resize(static_cast<size_t>(index->more_partition_keys_size()) + 1);
+  }
+  auto next = values.begin();
+  requests::AddAsideTerm(barrier, index->partition_key().name(), *next);
+  for (const api::KeyAttribute& key : index->more_partition_keys())
+    requests::AddAsideTerm(barrier, key.name(), *++next);
+  if (index->sort_key().name().empty()) return barrier;
+  requests::AddAsideTerm(
+      barrier, index->sort_key().name(),
+      index->more_sort_keys().empty() ? OnlySortKeyOf(query.sort()) : std::string());
+  return barrier;
+}
+
 bool MayReadAside(const api::Request& request, std::string_view table, const Routing& routing,
                   const api::BarrierResult& barrier) {
   // A pass for keys names no rows outside them, so an index must have this space's partitions.
   if (barrier.aside().empty() && !barrier.only_keys()) return false;
+  const api::Table* known = routing.Table(table);
+  if (known != nullptr && known->space() != barrier.space()) known = nullptr;
+  const auto terms = requests::AsideTermsOf(BarrierOfIndex(request, known));
+  if (!terms.empty()) return !PassHasHash(barrier, requests::AsideClearance(terms));
+  // The pass is a clearance, and the index has been replaced since.
+  if (PassHasHash(barrier, requests::kAsideOnlyIndex)) return true;
   const auto aside = [&](const std::string& partition, const std::string& sort) {
     const absl::StatusOr<uint64_t> hash = HashOfEncoded(partition);
     if (!hash.ok() || !requests::NamesAside(barrier.aside(), *hash, std::nullopt)) return false;
@@ -74,9 +113,7 @@ bool MayReadAside(const api::Request& request, std::string_view table, const Rou
   if (request.has_query() || request.has_query_groups()) {
     const api::QueryRequest& query = QueryOfRead(request);
     if (!query.has_index()) return aside(query.partition(), OnlySortKeyOf(query.sort()));
-    const SharedKey shared = SharedKeyOf(routing.Table(table), barrier.space(), query.index());
-    if (shared == SharedKey::kSort) return MayBeAsideSortKey(query.partition(), barrier);
-    return shared == SharedKey::kNone || aside(query.partition(), "");
+    return !IndexSharesPartition(request, known) || aside(query.partition(), "");
   }
   if (!request.has_transact_get()) return true;
   const auto& items = request.transact_get().items();
@@ -118,8 +155,14 @@ bool QueriesSortRange(const api::QueryRequest& query) {
 bool DaemonJudgesRange(const api::Request& read, const api::BarrierResult& barrier) {
   if (!QueriesSortRange(read.query())) return false;
   const absl::StatusOr<uint64_t> hash = HashOfEncoded(read.query().partition());
-  return hash.ok() &&
-         std::count(barrier.aside().begin(), barrier.aside().end(), requests::AsideMark(*hash)) > 0;
+  return hash.ok() && PassHasHash(barrier, requests::AsideMark(*hash));
+}
+
+bool DaemonJudgesRead(const api::Request& read, std::string_view table, const Routing& routing,
+                      const api::BarrierResult& barrier) {
+  return DaemonJudgesRange(read, barrier) ||
+         (PassHasHash(barrier, requests::kAsideJudgesIndexes) &&
+          !BarrierOfIndex(read, routing.Table(table)).keys().empty());
 }
 
 // The result has no keys if the read can reach any item. `known` may be null.
@@ -133,10 +176,7 @@ api::BarrierRequest BarrierWithKeys(const api::Request& read, std::string_view t
   }
   if (!read.has_query() && !read.has_query_groups()) return barrier;
   const api::QueryRequest& query = QueryOfRead(read);
-  if (query.has_index() && (known == nullptr || SharedKeyOf(known, known->space(), query.index()) !=
-                                                    SharedKey::kPartition)) {
-    return barrier;
-  }
+  if (query.has_index() && !IndexSharesPartition(read, known)) return barrier;
   std::vector<std::string> sorts(1);
   if (!query.has_index()) sorts[0] = OnlySortKeyOf(query.sort());
   barrier.set_whole_partitions(sorts[0].empty());
@@ -196,14 +236,12 @@ bool Core::PassBarriers(Op& op, Micros now) {
       const bool by_key = own != op.keyed.end() || InvitesKeys(barriers.failure);
       if (!by_key || !AwaitKeyedBarrier(op, table)) AwaitBarrier(op, barriers);
       waits = true;
-    } else if (!has_own && DaemonJudgesRange(op.request, *pass) && AwaitKeyedBarrier(op, table)) {
+    } else if (!has_own && DaemonJudgesRead(op.request, table, routing_, *pass) &&
+               AwaitKeyedBarrier(op, table)) {
       waits = true;
     } else if (MayReadAside(op.request, table, routing_, *pass)) {
       op.request.clear_passed();
-      return Excuse(op, std::make_shared<api::Reply>(requests::NotFreshReply(
-                            table, api::NotFresh::SET_ASIDE,
-                            "the read might include a row that is set aside. "
-                            "`fastpath-pair set-aside` lists such rows")));
+      return Excuse(op, std::make_shared<api::Reply>(SetAsideReply(table)));
     } else {
       op.request.add_passed(pass->space());
       op.passed = true;
@@ -299,13 +337,20 @@ void Core::OnBarrier(const std::string& table, uint64_t serial, bool vetted, api
 bool Core::AwaitKeyedBarrier(Op& op, std::string_view table) {
   api::Request request;
   *request.mutable_barrier() = BarrierWithKeys(op.request, table, routing_.Table(table));
+  const auto shared = barriers_.find(table);
+  const bool copying = shared != barriers_.end() && shared->second.failure != nullptr &&
+                       shared->second.failure->not_fresh().reason() == api::NotFresh::COPY;
+  const bool by_index = request.barrier().keys().empty() && !copying;
+  if (by_index) *request.mutable_barrier() = BarrierOfIndex(op.request, routing_.Table(table));
   if (request.barrier().keys().empty()) return false;
   op.state = Op::State::kBarrier;
   op.link = nullptr;
   SetWake(op, op.fresh_until);
   if (!op.keyed.try_emplace(std::string(table)).second) return true;
   if (op.request.has_caller()) *request.mutable_caller() = op.request.caller();
-  Done done = [this, id = op.id, name = std::string(table)](Answer&& answer) {
+  Done done = [this, id = op.id, by_index, name = std::string(table)](Answer&& answer) {
+    // The read itself may need only the right to one partition.
+    if (by_index && answer.reply.code() == api::ACCESS_DENIED) answer.reply = SetAsideReply(name);
     if (!stopped_) OnKeyedBarrier(id, name, std::move(answer.reply));
   };
   Try(AddOwn(next_id_++, std::move(request), Target::Key(), kBarrierTimeout_us, std::move(done))

@@ -21,10 +21,10 @@ constexpr uint64_t AsideItem(uint64_t partition, uint64_t sort) {
   return partition * 0x9e3779b97f4a7c15 + sort;
 }
 
-// An answer that has this hash also has the AsideSort of each row. So an index whose partition key
-// is the table's sort key can be queried for all other values.
-inline constexpr uint64_t kAsideSortsListed = 1;
-constexpr uint64_t AsideSort(uint64_t sort) { return AsideItem(kAsideSortsListed, sort); }
+// This hash tells that the daemon judges barriers that name a read of an index (barrier_index.h).
+inline constexpr uint64_t kAsideJudgesIndexes = 1;
+// This hash marks the pass of such a barrier, which says nothing about any other read.
+inline constexpr uint64_t kAsideOnlyIndex = 2;
 
 // Whether a read of this item could miss a row. Without `sort` it reads the whole partition.
 template <class Hashes>

@@ -10,6 +10,7 @@
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/projector/notes.h"
 #include "client/hybrid/workers/pace.h"
+#include "partition/requests/barrier_index.h"
 #include "partition/requests/barrier_range.h"
 #include "partition/requests/fresh.h"
 
@@ -30,6 +31,9 @@ constexpr std::chrono::seconds kRoundLimit{2};
 constexpr std::chrono::seconds kDeposedFor{3};
 constexpr std::chrono::microseconds kAskPatience{requests::kDaemonWait_us};
 constexpr size_t kWordsLimitBytes = requests::kNotFreshLimitBytes / 4;  // Escapes have four bytes.
+constexpr size_t kIndexAsksLimit = 10'000;
+constexpr char kMeetsRowSetAside[] =
+    "the read might include a row that is set aside. `fastpath-pair set-aside` lists such rows";
 constexpr char kReadingLogEnd[] = "read the end of the log, for fresh reads";
 constexpr char kNoStream[] = "the daemon has no stream from PostgreSQL. See `fastpath-pair status`";
 
@@ -60,6 +64,7 @@ void Rounds::Use(const std::vector<Mapping>& mappings) {
   }
   if (names.empty() || std::exchange(started_, true)) return;
   worker_.Start([this](const std::stop_token& stop) { Run(stop); });
+  index_worker_.Start([this](const std::stop_token& stop) { JudgeIndexes(stop); });
 }
 
 void Rounds::Stop() {
@@ -68,6 +73,7 @@ void Rounds::Stop() {
     stopped_ = true;
   }
   worker_.Stop();
+  index_worker_.Stop();
   room_.DropBarriers();
 }
 
@@ -153,7 +159,12 @@ void Rounds::OnPoll(const std::string& table, const client::Result<api::RelayRes
 void Rounds::Fill(const std::string& table, Ask ask, const api::RelayResult::Keyed& keyed) {
   ask.only = {keyed.number()};
   ask.keys = {ReachesOf(keyed.request())};
-  ask.ranges = requests::NamesRange(keyed.request());
+  if (requests::NamesRange(keyed.request())) ask.form = AskForm::kRange;
+  if (!requests::AsideTermsOf(keyed.request()).empty()) {
+    ask.form = AskForm::kIndex;  // Nothing is filled, so it does not pass during a copy.
+    std::lock_guard lock(mutex_);
+    return AddAskLocked(table, ask);
+  }
   keys_.Ask(table, keyed.request(),
             [this, table, ask](absl::StatusOr<std::vector<uint64_t>> filled) mutable {
               if (!filled.ok())
@@ -176,7 +187,7 @@ std::string Rounds::WhyHopeless() {
 // An answer also ends the barriers with lower numbers, and another epoch's have asked again.
 void Rounds::AddAskLocked(const std::string& table, const Ask& ask) {
   const auto [place, added] =
-      asks_.try_emplace({table, !ask.only.empty(), ask.ranges, ask.filled}, ask);
+      asks_.try_emplace({table, !ask.only.empty(), ask.form, ask.filled}, ask);
   Ask& known = place->second;
   if (!added && ask.barrier.epoch() != known.barrier.epoch()) {
     if (ask.came > known.came) known = ask;
@@ -202,6 +213,7 @@ WaitRoom::OpenStream Rounds::BeginRound() {
 }
 
 bool Rounds::Round(const Asks& asks) {
+  const Clock::time_point began = Clock::now();
   const WaitRoom::OpenStream stream = BeginRound();
   if (stream.serial == 0) {
     NoteTrouble(kNoStream);
@@ -226,9 +238,11 @@ bool Rounds::Round(const Asks& asks) {
     const auto found = tables_.find(table);
     if (found == tables_.end() || found->second.mappings == nullptr) continue;
     const MappingNames& mappings = found->second.mappings;
+    Ask timed = ask;
+    timed.round = began;
     barriers.push_back({stream.serial, end->inserted, mappings, ask.came,
-                        [this, table, mappings, ask = ask](const WaitRoom::Verdict& verdict) {
-                          OnVerdict(table, mappings, ask, verdict);
+                        [this, table, mappings, timed](const WaitRoom::Verdict& verdict) {
+                          OnVerdict(table, mappings, timed, verdict);
                         }});
     barriers.back().filled = ask.filled;
   }
@@ -314,7 +328,9 @@ void Rounds::OnVerdict(const std::string& table, const MappingNames& mappings, c
   api::RelayRequest answer;
   answer.mutable_pass()->set_space(verdict.space);
   const std::optional<std::vector<uint64_t>> aside = projector_.HashesSetAside(*mappings);
-  if (!aside || (ask.ranges && !aside->empty()))
+  if (ask.form == AskForm::kIndex && (!aside || !aside->empty()))
+    return QueueIndexes(table, mappings, ask, verdict.space);
+  if (!aside || (ask.form == AskForm::kRange && !aside->empty()))
     return AnswerByKeys(table, mappings, ask, std::move(answer));
   // The relay then keeps the barriers with ranges for their own answers.
   answer.mutable_pass()->set_only_keys(!aside->empty() && ask.barrier.takes_keys());
@@ -331,8 +347,59 @@ void Rounds::AnswerByKeys(const std::string& table, const MappingNames& mappings
     (std::ranges::any_of(ask.keys[i], meets) ? failed : passed).only.push_back(ask.only[i]);
   if (!passed.only.empty()) Answer(table, passed, std::move(pass));
   if (!ask.only.empty() && failed.only.empty()) return;
-  Fail(table, failed, api::NotFresh::SET_ASIDE,
-       "the read might include a row that is set aside. `fastpath-pair set-aside` lists such rows");
+  Fail(table, failed, api::NotFresh::SET_ASIDE, kMeetsRowSetAside);
+}
+
+void Rounds::QueueIndexes(const std::string& table, const MappingNames& mappings, const Ask& ask,
+                          uint32_t space) {
+  std::unique_lock lock(mutex_);
+  if (index_asks_.size() + ask.only.size() > kIndexAsksLimit) {
+    lock.unlock();
+    return Fail(
+        table, ask, api::NotFresh::SET_ASIDE,
+        absl::StrCat("rows are set aside, and over ", kIndexAsksLimit, " reads of indexes wait"));
+  }
+  for (size_t i = 0; i < ask.only.size(); ++i) {
+    Ask one{.barrier = ask.barrier, .came = ask.came, .form = ask.form, .round = ask.round};
+    one.only.push_back(ask.only[i]);
+    one.keys.push_back(ask.keys[i]);
+    index_asks_.push_back({table, mappings, std::move(one), space});
+  }
+  index_asked_.notify_one();
+}
+
+void Rounds::JudgeIndexes(const std::stop_token& stop) {
+  std::unique_lock lock(mutex_);
+  while (WaitForWork(index_asked_, lock, stop, [this] { return !index_asks_.empty(); })) {
+    const IndexAsk next = std::move(index_asks_.front());
+    index_asks_.pop_front();
+    lock.unlock();
+    JudgeIndex(next, stop);
+    lock.lock();
+  }
+}
+
+void Rounds::JudgeIndex(const IndexAsk& asked, const std::stop_token& stop) {
+  const auto& [table, mappings, ask, space] = asked;
+  absl::Status status;
+  for (const std::string& mapping : *mappings) {
+    if (Clock::now() - ask.came >= kAskPatience) break;
+    status.Update(projector_.ReadItemsSetAside(table, mapping, ask.round, stop));
+  }
+  const ReadReach& read = ask.keys.front().front();
+  if (!projector_.MeetsSetAside(*mappings, read)) {
+    api::RelayRequest answer;
+    answer.mutable_pass()->set_space(space);
+    answer.mutable_pass()->add_aside(requests::kAsideOnlyIndex);
+    answer.mutable_pass()->add_aside(requests::AsideClearance(read.terms));
+    return Answer(table, ask, std::move(answer));
+  }
+  if (absl::IsAborted(status)) {
+    std::lock_guard lock(mutex_);
+    return AddAskLocked(table, ask);
+  }
+  Fail(table, ask, api::NotFresh::SET_ASIDE,
+       status.ok() ? std::string(kMeetsRowSetAside) : Words(status));
 }
 
 void Rounds::Fail(const std::string& table, const Ask& ask, api::NotFresh::Reason reason,

@@ -3,13 +3,14 @@
 // barriers that came before it began. Each is answered once its table has the commits up to there.
 // A barrier with keys also joins a later round, once its keys are filled.
 //
-// Threads: any; the rounds run on one of its own. Ownership: Stop comes first, then the client
-// ends, then this. The other references outlive it.
+// Threads: any; rounds and reads of indexes each have one of their own. Ownership: Stop comes
+// first, then the client ends, then this. The other references outlive it.
 #pragma once
 
 #include <chrono>
 #include <condition_variable>
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -45,6 +46,7 @@ class Rounds {
  private:
   using Clock = std::chrono::steady_clock;
   using MappingNames = std::shared_ptr<const std::vector<std::string>>;
+  enum class AskForm : uint8_t { kPlain, kRange, kIndex };
   // A table's barriers up to this number.
   struct Ask {
     api::RelayResult barrier;
@@ -52,10 +54,18 @@ class Rounds {
     std::vector<uint64_t> only = {};    // Not empty: just these barriers, which have keys.
     std::vector<uint64_t> filled = {};  // As in WaitRoom::Barrier.
     std::vector<std::vector<ReadReach>> keys = {};  // For each of `only`.
-    bool ranges = false;                            // Each of `only` names a range of sort keys.
+    AskForm form = AskForm::kPlain;                 // Each of `only` has it.
+    Clock::time_point round = {};                   // Its last round began then.
   };
-  // Asks can share an answer if they agree in the table, in having keys or ranges, and in `filled`.
-  using Asks = std::map<std::tuple<std::string, bool, bool, std::vector<uint64_t>>, Ask>;
+  // Asks can share an answer if they agree in the table, in having keys, in `form` and in `filled`.
+  using Asks = std::map<std::tuple<std::string, bool, AskForm, std::vector<uint64_t>>, Ask>;
+  // A barrier that names a read of an index, and has its commits.
+  struct IndexAsk {
+    std::string table;
+    MappingNames mappings;
+    Ask ask;
+    uint32_t space = 0;
+  };
   struct Table {
     MappingNames mappings;  // Null: it has left the file, but its last poll is under way.
     bool polling = false;
@@ -89,6 +99,11 @@ class Rounds {
   // For ranges, and for a table with more rows set aside than an answer can name.
   void AnswerByKeys(const std::string& table, const MappingNames& mappings, const Ask& ask,
                     api::RelayRequest pass);
+  // These may have to read items first, which must not delay the rounds.
+  void QueueIndexes(const std::string& table, const MappingNames& mappings, const Ask& ask,
+                    uint32_t space);
+  void JudgeIndexes(const std::stop_token& stop);
+  void JudgeIndex(const IndexAsk& asked, const std::stop_token& stop);
   void Fail(const std::string& table, const Ask& ask, api::NotFresh::Reason reason,
             const std::string& why);
   void Answer(const std::string& table, const Ask& ask, api::RelayRequest answer);
@@ -107,6 +122,8 @@ class Rounds {
   std::condition_variable_any asked_;
   std::map<std::string, Table> tables_;
   Asks asks_;  // For the next round.
+  std::condition_variable_any index_asked_;
+  std::deque<IndexAsk> index_asks_;
   // Since then no round has ended well, and `trouble_` has the reason.
   std::optional<Clock::time_point> stuck_since_;
   std::string trouble_;
@@ -115,6 +132,7 @@ class Rounds {
   bool started_ = false;
   bool stopped_ = false;
   Worker worker_;
+  Worker index_worker_;
 };
 
 }  // namespace fastpath::hybrid

@@ -173,6 +173,25 @@ std::optional<std::string> BoundMapping::UnfitSortPlace(const RowChange& change)
   return rule.columns.FillUnchecked(texts).substr(0, kSortPlaceLimitBytes);
 }
 
+std::vector<model::Item::Change> BoundMapping::ToldValues(const RowChange& change) const {
+  const RowView row = RowView::Of(change);
+  const Value unreadable = Value::Bool(false);
+  std::vector<model::Item::Change> told;
+  told.reserve(key_.size() + attributes_.size());
+  for (size_t part = 0; part < key_.size(); ++part)
+    told.emplace_back(mapping_.key[part].attribute, KeyPart(part, row).value_or(unreadable));
+  // A query may have failed, or may give several rows for one key.
+  if (mapping_.query || change.now.empty()) return told;
+  for (const BoundAttribute& attribute : attributes_) {
+    const Datum& datum = row[attribute.source.column];
+    if (datum.kind == Datum::Kind::kUnchanged) continue;
+    told.emplace_back(attribute.name, std::nullopt);
+    if (datum.kind == Datum::Kind::kText)
+      told.back().second = attribute.source.reader.Read(datum.text).value_or(unreadable);
+  }
+  return told;
+}
+
 absl::StatusOr<client::Key> BoundMapping::KeyOf(const RowView& row) const {
   std::vector<Value> parts;
   if (absl::Status bad = AddKeyParts(row, parts); !bad.ok()) return bad;

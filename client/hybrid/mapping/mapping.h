@@ -42,6 +42,9 @@ class BoundMapping {
   std::vector<model::Value> FittingKeyParts(const RowChange& change) const;
   // The place (sort_place.h) of a row whose sort key does not fit. Nothing: it is unknown.
   std::optional<std::string> UnfitSortPlace(const RowChange& change) const;
+  // The attributes that the change tells for sure, beginning with the key. A NULL column has no
+  // value, and a column that cannot be read has one that is no key.
+  std::vector<model::Item::Change> ToldValues(const RowChange& change) const;
 
   // Names of the row for people, such as "id=7", each at most 300 bytes: the present one, and the
   // old one if the key changed. A row is set aside under such a name. Once Fastpath has a change,

@@ -1,6 +1,6 @@
 // The keys of the rows that are set aside, for the question which fresh reads could miss one.
 //
-// Pure. One owner at a time. Memory: at most two entries for each row.
+// Pure. One owner at a time. Memory: a few entries for each row, and for each of its attributes.
 #pragma once
 
 #include <cstddef>
@@ -10,7 +10,9 @@
 #include <string>
 #include <vector>
 
+#include "absl/container/flat_hash_map.h"
 #include "client/hybrid/state/records.h"
+#include "partition/requests/barrier_index.h"
 
 namespace fastpath::hybrid {
 
@@ -24,7 +26,8 @@ struct SortPlaces {
 struct ReadReach {
   std::optional<uint64_t> partition = {};
   std::optional<uint64_t> sort = {};
-  SortPlaces range = {};  // It counts only without `sort`.
+  SortPlaces range = {};                        // It counts only without `sort`.
+  std::vector<requests::AsideTerm> terms = {};  // A read of an index has only these.
 };
 
 class AsideKeys {
@@ -44,8 +47,17 @@ class AsideKeys {
     std::map<Hash, size_t> sorts;
     std::map<std::optional<std::string>, size_t> places;
   };
+  bool MayFulfil(const std::string& mapping, const requests::AsideTerm& term) const;
+
   // By mapping and partition. No map in it is empty.
   std::map<std::string, std::map<Hash, Partition>> rows_;
+  // The numbers of a mapping's rows: all, and those with each hash of KeyHashes::values. A row
+  // knows no attribute until its item has been read.
+  struct Attributes {
+    size_t rows = 0;
+    absl::flat_hash_map<uint64_t, size_t> with;
+  };
+  std::map<std::string, Attributes> attributes_;  // It has the same mappings as `rows_`.
 };
 
 }  // namespace fastpath::hybrid

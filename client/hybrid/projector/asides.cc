@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/projector/notes.h"
+#include "client/hybrid/rows/launch.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -15,6 +16,8 @@ namespace {
 constexpr size_t kAsidesLimit = 100'000;
 constexpr size_t kAsidesOfEachMapping = 100;  // Even if other mappings have used up the limit.
 constexpr size_t kReasonLimitBytes = 2000;    // A reason may quote a value of any size.
+constexpr size_t kOlderItemsAtOnce = 64;
+constexpr std::chrono::milliseconds kOlderItemLimit{1000};
 
 }  // namespace
 
@@ -32,7 +35,7 @@ absl::Status Asides::Open() {
   std::erase_if(entries_, [&](const auto& each) {
     const auto& [name, entry] = each;
     const bool gone = entry.writing == 0 && entry.written <= begun && !notes.contains(name);
-    if (gone) keys_.Remove(name.first, entry.key);
+    if (gone) RemoveKeyLocked(name, entry);
     return gone;
   });
   for (const auto& [name, note] : notes) {
@@ -49,18 +52,31 @@ absl::Status Asides::Open() {
 Asides::Entry& Asides::NoteLocked(const Name& name, const Aside& note) {
   const auto [place, added] = entries_.try_emplace(name);
   Entry& entry = place->second;
-  if (!added) keys_.Remove(name.first, entry.key);
+  if (!added) RemoveKeyLocked(name, entry);
   if (note.position >= entry.noted) entry.key = note.key;
   keys_.Add(name.first, entry.key);
+  if (!entry.key.item.empty()) unread_.insert(name);
+  entry.touched = Moment::clock::now();
   entry.noted = std::max(entry.noted, note.position);
   return entry;
 }
 
-bool Asides::Has(const std::string& mapping, const std::vector<std::string>& names) {
+void Asides::RemoveKeyLocked(const Name& name, const Entry& entry) {
+  keys_.Remove(name.first, entry.key);
+  unread_.erase(name);
+}
+
+bool Asides::Touch(const std::string& mapping, const std::vector<std::string>& names) {
   std::lock_guard lock(mutex_);
-  return !entries_.empty() && std::any_of(names.begin(), names.end(), [&](const std::string& row) {
-    return entries_.contains(Name(mapping, NotedRow(row)));
-  });
+  if (entries_.empty()) return false;
+  bool found = false;
+  for (const std::string& row : names) {
+    const auto place = entries_.find(Name(mapping, NotedRow(row)));
+    if (place == entries_.end()) continue;
+    place->second.touched = Moment::clock::now();
+    found = true;
+  }
+  return found;
 }
 
 std::vector<Aside> Asides::Before(const std::string& mapping, const Position& before) {
@@ -81,6 +97,61 @@ std::optional<std::vector<uint64_t>> Asides::Hashes(const std::vector<std::strin
 bool Asides::Meets(const std::vector<std::string>& mappings, const ReadReach& read) {
   std::lock_guard lock(mutex_);
   return keys_.Meets(mappings, read);
+}
+
+// ----------------------------------------------------------------- older versions
+
+absl::Status Asides::ReadItems(const std::string& table, const std::string& mapping, Moment round,
+                               const std::stop_token& stop) {
+  if (!HasUnread(mapping)) return absl::OkStatus();
+  const char* const doing = "read the items of the rows that are set aside";
+  const auto described = client_.DescribeTable(table, client::CallOptions(kOlderItemLimit)).Wait();
+  if (!described.ok()) return ToStatus(described.failure(), doing);
+  while (!stop.stop_requested()) {
+    std::map<Name, Pending<client::GetAnswer>> reads;
+    for (const auto& [name, key] : NextUnread(table, mapping, round)) {
+      reads.emplace(name, Launch(client_.Get(key, client::GetOptions().Deadline(kOlderItemLimit))));
+    }
+    if (reads.empty()) break;
+    for (auto& [name, read] : reads) {
+      const client::Result<client::GetAnswer> got = read.get();
+      if (!got.ok()) return ToStatus(got.failure(), doing);
+      TakeItem(name, *described, got->item, round);
+    }
+  }
+  return HasUnread(mapping) ? absl::AbortedError("a row has changed") : absl::OkStatus();
+}
+
+bool Asides::HasUnread(const std::string& mapping) {
+  std::lock_guard lock(mutex_);
+  const auto first = unread_.lower_bound(Name(mapping, ""));
+  return first != unread_.end() && first->first == mapping;
+}
+
+std::vector<std::pair<Asides::Name, client::Key>> Asides::NextUnread(const std::string& table,
+                                                                     const std::string& mapping,
+                                                                     Moment round) {
+  std::vector<std::pair<Name, client::Key>> next;
+  std::lock_guard lock(mutex_);
+  for (auto name = unread_.lower_bound(Name(mapping, "")); name != unread_.end(); ++name) {
+    if (name->first != mapping || next.size() == kOlderItemsAtOnce) break;
+    const Entry& entry = entries_.at(*name);
+    if (entry.touched >= round) continue;
+    next.emplace_back(*name, client::Key(table, entry.key.item[0]));
+    if (entry.key.item.size() > 1) next.back().second.sort = entry.key.item[1];
+  }
+  return next;
+}
+
+void Asides::TakeItem(const Name& name, const api::Table& table,
+                      const std::optional<client::Item>& item, Moment round) {
+  std::lock_guard lock(mutex_);
+  if (!unread_.contains(name)) return;
+  Entry& entry = entries_.at(name);
+  if (entry.touched >= round) return;
+  RemoveKeyLocked(name, entry);
+  entry.key = WithOlderItem(entry.key, table, item);
+  keys_.Add(name.first, entry.key);
 }
 
 // ------------------------------------------------------------------ writing notes
@@ -109,7 +180,7 @@ void Asides::Admit(const Name& name, Aside aside, const std::stop_token& drop, T
       counters_.held = ++admitted_;
     }
     if (!room && dropped && --entry.writing == 0) {
-      keys_.Remove(name.first, entry.key);
+      RemoveKeyLocked(name, entry);
       entries_.erase(name);
     }
   }
@@ -203,7 +274,7 @@ void Asides::OnCleared(const Name& name, const Position& position) {
   if (place == entries_.end() || place->second.writing > 0 || place->second.noted >= position)
     return;
   --admitted_by_mapping_[name.first];
-  keys_.Remove(name.first, place->second.key);
+  RemoveKeyLocked(name, place->second);
   entries_.erase(place);
   counters_.held = --admitted_;
 }

@@ -13,6 +13,7 @@
 #include "partition/model/encoded.h"
 #include "partition/model/key.h"
 #include "partition/requests/aside_hashes.h"
+#include "partition/requests/barrier_index.h"
 #include "partition/requests/barrier_range.h"
 
 namespace fastpath::hybrid {
@@ -20,6 +21,38 @@ namespace {
 
 constexpr size_t kNotedRowLimitBytes = 1000;  // It is a part of the note's key.
 constexpr size_t kEscapedBytes = 200;         // An escape has four bytes for one.
+// A note knows so many attributes. The row counts for all values of the others.
+constexpr size_t kNotedAttributesLimit = 100;
+
+bool HasTypeOfKey(const client::Value& value) {
+  return value.is(model::Type::kNumber) || value.is(model::Type::kString) ||
+         value.is(model::Type::kBinary);
+}
+
+void AddHashesOfValue(std::string_view name, const client::Value& value, KeyHashes& row) {
+  row.values.push_back(requests::AsideHas(name, ""));
+  if (!HasTypeOfKey(value)) return;
+  std::string part;
+  model::AppendKeyPart(part, value);
+  row.values.push_back(requests::AsideHas(name, part));
+}
+
+void AddToldValues(const std::vector<client::Item::Change>& told, KeyHashes& row) {
+  for (size_t i = 0; i < std::min(told.size(), kNotedAttributesLimit); ++i) {
+    const auto& [name, value] = told[i];
+    row.values.push_back(requests::AsideKnows(name));
+    if (value) AddHashesOfValue(name, *value, row);
+  }
+}
+
+// A note without both lists knows no attribute.
+void ReadNotedValues(const client::Item& note, KeyHashes& row) {
+  const client::Result<std::vector<uint64_t>> values = note.Get<std::vector<uint64_t>>("values");
+  const client::Value* const item = note.Find("item");
+  if (!values.ok() || item == nullptr || !item->is(model::Type::kList)) return;
+  row.values = *values;
+  row.item = item->list();
+}
 
 uint64_t HashOfKeyValue(const client::Value& value) {
   std::string part;
@@ -27,12 +60,19 @@ uint64_t HashOfKeyValue(const client::Value& value) {
   return model::KeyHash(part);
 }
 
+KeyHashes HashesOfValidKey(std::vector<client::Value> parts) {
+  KeyHashes hashes{HashOfKeyValue(parts[0])};
+  if (parts.size() > 1) {
+    hashes.sort = HashOfKeyValue(parts[1]);
+    hashes.place = SortPlaceOf(parts[1]);
+  }
+  hashes.item = std::move(parts);
+  return hashes;
+}
+
 std::optional<client::Value> AskedKeyValue(const std::string& encoded) {
   const absl::StatusOr<client::Value> value = model::DecodeValue(encoded);
-  const bool fits =
-      value.ok() && (value->is(model::Type::kNumber) || value->is(model::Type::kString) ||
-                     value->is(model::Type::kBinary));
-  if (!fits) return std::nullopt;
+  if (!value.ok() || !HasTypeOfKey(*value)) return std::nullopt;
   return *value;
 }
 
@@ -72,21 +112,52 @@ std::string NotedRow(const std::string& row) {
                       absl::Hex(model::XxHash64(row, 0)));
 }
 
-KeyHashes HashesOf(const client::Key& key) {
-  if (!key.sort) return {HashOfKeyValue(key.partition)};
-  return {HashOfKeyValue(key.partition), HashOfKeyValue(*key.sort), SortPlaceOf(*key.sort)};
+KeyHashes HashesOf(const client::Projection& row) {
+  std::vector<client::Value> parts(1, row.key.partition);
+  if (row.key.sort) parts.push_back(*row.key.sort);
+  KeyHashes hashes = HashesOfValidKey(std::move(parts));
+  std::vector<client::Item::Change> told;
+  for (const std::string& name : row.owned) {
+    if (std::ranges::count(row.left_out, name) > 0) continue;
+    told.emplace_back(name, std::nullopt);
+    if (const client::Value* value = row.values.Find(name)) told.back().second = *value;
+  }
+  AddToldValues(told, hashes);
+  return hashes;
 }
 
 KeyHashes HashesOf(const BoundMapping& mapping, const RowChange& row) {
   const std::vector<client::Value> parts = mapping.FittingKeyParts(row);
-  if (parts.empty()) return {requests::kUnfitKeyHash};
-  if (mapping.mapping().key.size() == 1) return {HashOfKeyValue(parts[0])};
-  if (parts.size() == 1)
-    return {HashOfKeyValue(parts[0]), requests::kUnfitKeyHash, mapping.UnfitSortPlace(row)};
-  return {HashOfKeyValue(parts[0]), HashOfKeyValue(parts[1]), SortPlaceOf(parts[1])};
+  KeyHashes hashes{requests::kUnfitKeyHash};
+  if (parts.size() == mapping.mapping().key.size()) {
+    hashes = HashesOfValidKey(parts);
+  } else if (!parts.empty()) {
+    hashes =
+        KeyHashes{HashOfKeyValue(parts[0]), requests::kUnfitKeyHash, mapping.UnfitSortPlace(row)};
+  }
+  AddToldValues(mapping.ToldValues(row), hashes);
+  return hashes;
+}
+
+KeyHashes WithOlderItem(KeyHashes row, const api::Table& table,
+                        const std::optional<client::Item>& older) {
+  // A Projection does not have the names of its key.
+  std::vector<client::Item::Change> key;
+  key.emplace_back(table.partition_key().name(), row.item.front());
+  if (row.item.size() > 1) key.emplace_back(table.sort_key().name(), row.item.back());
+  AddToldValues(key, row);
+  row.item.clear();
+  if (!older) return row;
+  for (const auto& [name, value] : *older) {
+    if (std::ranges::count(row.values, requests::AsideKnows(name)) > 0)
+      AddHashesOfValue(name, value, row);
+  }
+  return row;
 }
 
 std::vector<ReadReach> ReachesOf(const api::BarrierRequest& request) {
+  if (auto terms = requests::AsideTermsOf(request); !terms.empty())
+    return {ReadReach{.terms = std::move(terms)}};
   if (requests::NamesRange(request)) {
     return {ReadReach{HashOfAskedValue(request.keys(0).partition()), std::nullopt,
                       AskedSortPlaces(request)}};
@@ -113,6 +184,7 @@ absl::Status ReadNotes(client::Client& client, const std::string& pair,
       if (note.Find("partition") != nullptr) key.partition = NumberAt(note, "partition");
       if (note.Find("sort") != nullptr) key.sort = NumberAt(note, "sort");
       if (note.Find("place") != nullptr) key.place = TextAt(note, "place");
+      ReadNotedValues(note, key);
       take({TextAt(note, "mapping"), TextAt(note, "row"),
             Position::Decode(TextAt(note, "position")).value_or(Position{}), TextAt(note, "reason"),
             key});

@@ -23,8 +23,11 @@ namespace fastpath::hybrid {
 // and a hash, so that it stays different from all others. All other names of rows stay as they are.
 std::string NotedRow(const std::string& row);
 
-KeyHashes HashesOf(const client::Key& key);
+KeyHashes HashesOf(const client::Projection& row);
 KeyHashes HashesOf(const BoundMapping& mapping, const RowChange& row);
+// Adds the values of the row's older version in the table. It requires `row.item`, and clears it.
+KeyHashes WithOlderItem(KeyHashes row, const api::Table& table,
+                        const std::optional<client::Item>& older);
 std::vector<ReadReach> ReachesOf(const api::BarrierRequest& request);
 
 // Calls `take` for each note of the pair, in no order. A pair that never ran has none.

@@ -83,7 +83,7 @@ void Projector::Run(const WorkPtr& work, size_t index) {
   if (retries_.closed()) return;
   for (; index < work->changes.size(); ++index) {
     const Change& change = work->changes[index];
-    if (change.partial != nullptr && asides_.Has(change.row.source, change.names)) {
+    if (asides_.Touch(change.row.source, change.names) && change.partial != nullptr) {
       return ReadFirst(work, index);
     }
     work->to_write.push_back(index);
@@ -255,7 +255,7 @@ void Projector::Forget(const std::string& mapping, const std::vector<std::string
 void Projector::Refuse(const WorkPtr& work, size_t index, const std::string& reason) {
   const Change& change = work->changes[index];
   const std::string row = change.names.empty() ? LaneOf(change.row) : change.names.front();
-  asides_.Put({change.row.source, row, PositionOf(change.row), reason, HashesOf(change.row.key)},
+  asides_.Put({change.row.source, row, PositionOf(change.row), reason, HashesOf(change.row)},
               work->drop(index), [this, work, index] { Settle(work, index, /*whole=*/false); });
 }
 

@@ -101,6 +101,11 @@ class Projector {
   bool MeetsSetAside(const std::vector<std::string>& mappings, const ReadReach& read) {
     return asides_.Meets(mappings, read);
   }
+  absl::Status ReadItemsSetAside(const std::string& table, const std::string& mapping,
+                                 std::chrono::steady_clock::time_point round,
+                                 const std::stop_token& stop) {
+    return asides_.ReadItems(table, mapping, round, stop);
+  }
 
   // The mapping's open changes end soon, whether they are written or not. A copy or another stream
   // has to bring them again.

@@ -476,6 +476,11 @@ client::Operation<client::WriteAnswer> Records::SetAside(const Aside& aside) {
   if (aside.key.partition) item.Set("partition", Literal(*aside.key.partition).value());
   if (aside.key.sort) item.Set("sort", Literal(*aside.key.sort).value());
   if (aside.key.place) item.Set("place", Value::Binary(*aside.key.place));
+  std::vector<Value> hashes;
+  hashes.reserve(aside.key.values.size());
+  for (const uint64_t hash : aside.key.values) hashes.push_back(Literal(hash).value());
+  item.Set("values", Value::List(std::move(hashes)));
+  item.Set("item", Value::List(aside.key.item));
   return client_->Put(kPairTable, item, AttrNotExists(kKey) || Attr("position") <= position);
 }
 

@@ -14,7 +14,7 @@
 //                           retired: L of S, seeded: L of S, doubts_drafts: BOOL, secrets: L of S,
 //                           gap_first: N, gap_end: N, gap_snapshot: S, truncated_until: B}
 //   PAIR/aside/NAME/ROW    {mapping: S, row: S, position: B, reason: S, partition: N, sort: N,
-//                           place: B}
+//                           place: B, values: L of N, item: L}
 //   PAIR/status            bulletin.h
 //   PAIR/verify/NAME       verify/round.h
 //   PAIR/definition        state/definition.h
@@ -146,6 +146,10 @@ struct KeyHashes {
   std::optional<uint64_t> sort = {};
   // The place among the sort keys (mapping/sort_place.h). Nothing: any range may have the row.
   std::optional<std::string> place = {};
+  // The hashes of the row's attributes, for reads of indexes (partition/requests/barrier_index.h).
+  std::vector<uint64_t> values = {};
+  // The values of the key, if it is valid. The table may then have an older version of the row.
+  std::vector<client::Value> item = {};
 };
 
 // A row that Fastpath does not take.

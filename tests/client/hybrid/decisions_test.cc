@@ -250,5 +250,29 @@ TEST(PairDecisions, AReadMeetsOnlyTheRowsThatItCouldHold) {
   TryAllSequences(AsideKeysModel(), "01234", 5);
 }
 
+TEST(PairDecisions, ARowMeetsEveryReadOfAnIndexUntilItsValuesAreKnown) {
+  const requests::AsideTerm rome{1, 10};
+  const requests::AsideTerm oslo{1, 11};
+  AsideKeys keys;
+  const auto meets = [&](const requests::AsideTerm& term) {
+    ReadReach read;
+    read.terms.push_back(term);
+    return keys.Meets({"m"}, read);
+  };
+  const KeyHashes known{.partition = 7, .values = {rome.knows, rome.has, rome.knows}};
+  KeyHashes unread = known;
+  unread.item.push_back(client::Value::String("key"));
+  keys.Add("m", known);
+  for (const KeyHashes& doubtful : {unread, KeyHashes{8}}) {
+    keys.Add("m", doubtful);
+    EXPECT_TRUE(meets(oslo));
+    keys.Remove("m", doubtful);
+    EXPECT_FALSE(meets(oslo));
+    EXPECT_TRUE(meets(rome));
+  }
+  keys.Remove("m", known);
+  EXPECT_FALSE(meets(rome));
+}
+
 }  // namespace
 }  // namespace fastpath::hybrid

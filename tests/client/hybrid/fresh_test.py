@@ -636,13 +636,13 @@ class Copies(fresh_reads.Case):
 
 
 class RowsSetAside(fresh_reads.Case):
-    def assert_only_these_fail(self, rows: range, many: bool = False) -> None:
+    def assert_only_these_fail(self, rows: range) -> None:
         """The rows have the price 77, and the next one is well."""
         for row in rows:
             self.assert_fails("set_aside", "`fastpath-pair set-aside`", row=row)
         self.assert_all_fail(self.reads(rows[0], indexes=True))
         well = self.reads(rows.stop, indexes=True)
-        wide = {name: well.pop(name) for name in list(well) if "Scan" in name or (many and "global index" in name)}
+        wide = {name: well.pop(name) for name in list(well) if "Scan" in name}
         self.assert_all_fail(wide)
         self.assert_all_get(77, well)
 
@@ -660,13 +660,13 @@ class RowsSetAside(fresh_reads.Case):
         self.assert_all_get(78, self.reads(indexes=True))
         self.assert_price(None, row=6)
 
-    def test_many_rows_fail_no_local_index_of_another_partition(self) -> None:
+    def test_many_rows_fail_no_index_query_of_another_row(self) -> None:
         last = effort.amount(300, 5000)
         self.make_indexed()
         self.goods("id int PRIMARY KEY, name text, price numeric", rows=last + 1)
         self.sql(f"UPDATE $t SET price = 77; UPDATE $t SET price = 'NaN' WHERE id <= {last}")
         self.follow(mapping())
-        self.assert_only_these_fail(range(last, last + 1), many=True)
+        self.assert_only_these_fail(range(last, last + 1))
 
     def test_many_or_unfit_keys_fail_no_other_row(self) -> None:
         self.goods("id numeric PRIMARY KEY, name text, price numeric", rows=102)

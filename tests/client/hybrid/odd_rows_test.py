@@ -111,6 +111,43 @@ class UnfitKeys(Case):
             self.assertEqual(fresh_reads.answer(lambda: query("person", "1")), 1)
             self.assert_refused(lambda: query("person", "2"))
             self.assert_refused(lambda: query("tag", "ok"))
+            self.assertEqual([fresh_reads.answer(lambda: query(*each)) for each in (("tag", "other"), ("score", 6))], [0, 0])
+
+    def test_an_index_fails_only_for_the_values_of_the_row_and_its_item(self):
+        def assert_counts(name, **counts):
+            for value, count in counts.items():
+                def read():
+                    return self.table.query(IndexName="by_" + name, KeyConditionExpression=Key(name).eq(value), ConsistentRead=True)
+                if count is None:
+                    self.assert_refused(read)
+                else:
+                    self.assertEqual(fresh_reads.answer(read)["Count"], count)
+
+        def scan():
+            return self.table.scan(IndexName="by_city", ConsistentRead=True)["Count"]
+        self.world.fastpath.fastpath("table", "create", "cities", "--partition-key", "person:S", "--sort-key", "tag:S",
+                                     "--global-index", "by_city=city:S", "--global-index", "by_unmapped=unmapped:S")
+        self.init("cities", "person text, tag text, city text, score numeric, PRIMARY KEY (person, tag)",
+                  "(1, 'ok', 'rome'), (2, 'old', 'oslo'), (3, '', NULL)")
+        self.assertEqual(fresh_reads.answer(scan), 2)
+        self.sql("UPDATE @ SET city = 'bern' WHERE person = '3'")
+        assert_counts("city", rome=1, oslo=1, bern=None)
+        assert_counts("unmapped", any=None)
+        self.assert_refused(scan)
+        self.sql("UPDATE @ SET city = 'kyiv' WHERE person = '2'; UPDATE @ SET city = 'riga', score = 'NaN' WHERE person = '2'")
+        assert_counts("city", kyiv=None, riga=None, rome=1, oslo=0)
+        self.sql("UPDATE @ SET city = 'lima' WHERE person <> '1'")
+        assert_counts("city", lima=None, rome=1, riga=0, bern=0, kyiv=None)
+        with self.daemon_down():
+            self.sql("INSERT INTO @ SELECT n, 'odd' || n, 'town' || n, 'NaN' FROM generate_series(1, 200) n")
+        assert_counts("city", rome=1, riga=0, kyiv=None, lima=None, town200=None)
+        self.table.update(AttributeDefinitions=[{"AttributeName": "tag", "AttributeType": "S"}], GlobalSecondaryIndexUpdates=[{"Create": {
+            "IndexName": "by_tag", "KeySchema": [{"AttributeName": "tag", "KeyType": "HASH"}], "Projection": {"ProjectionType": "ALL"}}}])
+        pair.eventually("the index is filled", lambda: self.table.reload() or all(
+            index["IndexStatus"] == "ACTIVE" for index in self.table.global_secondary_indexes))
+        assert_counts("tag", ok=1, old=None, odd7=None)
+        self.sql("UPDATE @ SET score = 0 WHERE tag = 'old'; DELETE FROM @ WHERE tag = ''")
+        assert_counts("city", kyiv=0, lima=1, town1=None)
 
     def test_ranges_of_numbers(self):
         self.init("levels", "person text, n numeric, score numeric, PRIMARY KEY (person, n)", "(2, 9, 0), (2, 10, 'NaN'), (2, 100, 0)")
