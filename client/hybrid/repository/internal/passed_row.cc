@@ -1,9 +1,11 @@
 #include "client/hybrid/repository/internal/passed_row.h"
 
+#include <algorithm>
 #include <chrono>
 
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/postgres/texts.h"
+#include "client/hybrid/repository/internal/unread_log.h"
 #include "client/hybrid/state/record_fields.h"
 #include "client/hybrid/state/records.h"
 #include "client/hybrid/wait/request.h"
@@ -13,6 +15,19 @@ namespace fastpath::hybrid::repository {
 namespace {
 
 constexpr std::chrono::milliseconds kPassedRowPause{20};
+// A connected daemon gets the first time before the log is read, and the second if it may not be.
+constexpr std::chrono::seconds kPairBeforeLog{1};
+constexpr std::chrono::seconds kPairWithoutLog{2};
+
+constexpr char kSlotHasReader[] = R"(
+SELECT active FROM pg_catalog.pg_get_replication_slots()
+WHERE slot_name = $1 AND confirmed_flush_lsn IS NOT NULL AND wal_status <> 'lost')";
+
+Request WithHalfOfTime(Request request, Instant::duration limit = Instant::duration::max()) {
+  const Instant now = SteadyNow();
+  request.until = now + std::min<Instant::duration>((request.until - now) / 2, limit);
+  return request;
+}
 
 Expected<std::vector<Rows>> AskBeforePublish(const Request& request, Transaction* pin,
                                              const Statement& statement) {
@@ -26,9 +41,8 @@ Expected<std::vector<Rows>> AskBeforePublish(const Request& request, Transaction
 // A fresh read tells it soonest, but may fail for other reasons. So it gets half of the time.
 bool PassesFreshRead(const Request& request) {
   if (!request.type.mapping.fresh) return false;
-  const Instant now = SteadyNow();
   client::GetOptions options;
-  options.Fresh().Deadline(TimeLeft(now + (request.until - now) / 2));
+  options.Fresh().Deadline(TimeLeft(WithHalfOfTime(request).until));
   return Await(request.stores.item_gets, ErrorOfRead,
                request.stores.fastpath.Get(request.key, options))
       .ok();
@@ -49,6 +63,53 @@ bool PairKnowsRowsOf(const Request& request, uint32_t transaction) {
   return before != 0 && static_cast<int32_t>(before - transaction) > 0;
 }
 
+PairRecord PairPositionsIn(const client::Item& item) {
+  PairRecord record;
+  record.generation = static_cast<uint32_t>(NumberAt(item, "generation"));
+  record.confirmed = ParseLsn(TextAt(item, "confirmed")).value_or(0);
+  record.ahead = {NumberAt(item, "ahead"), TextsAt(item, "except")};
+  return record;
+}
+
+// Waits until the pair has read all commits up to now.
+Done AwaitPairOfRow(const Request& request, Transaction* pin) {
+  if (PassesFreshRead(request)) return client::Nothing();
+  // The stream reads only the flushed log, and this message's commit flushes it. A row is pinned
+  // only if it is busy, and then its next commit does that.
+  const auto flushed = AskBeforePublish(
+      request, pin, Statement{"SELECT pg_catalog.pg_logical_emit_message(true, 'fastpath', '')"});
+  if (!flushed.ok()) return flushed.error();
+  const absl::StatusOr<Lsn> position = ParseLsn(flushed->front().text(0, 0));
+  if (!position.ok()) return ErrorOf(position.status());
+  const std::string& name = request.type.mapping.name;
+  for (; SteadyNow() + kPassedRowPause < request.until; SleepFor(kPassedRowPause)) {
+    const Expected<client::GetAnswer> got = GetPairRecord(request);
+    if (!got.ok()) return got.error();
+    if (!got->item) continue;
+    if (Covers(PairPositionsIn(*got->item).ServedFor(name), *position)) return client::Nothing();
+  }
+  return Error{ErrorClass::kDeadline,
+               absl::StrCat("cannot publish ", name,
+                            ": the pair has not read the row's latest commit, so the draft may be "
+                            "that of a deleted row. See `fastpath-pair status`")};
+}
+
+Expected<bool> PairOwesDeletion(const Request& request) {
+  const Expected<client::GetAnswer> got = GetPairRecord(request);
+  if (!got.ok()) return got.error();
+  const PairRecord positions = got->item ? PairPositionsIn(*got->item) : PairRecord();
+  const Lsn served = positions.ServedFor(request.type.mapping.name);
+  Expected<bool> shown = LogShowsDeletion(request, served);
+  if (!shown.ok() || *shown) return shown;
+  // The pair passes a TRUNCATE before it has ended the drafts.
+  Records records(request.stores.fastpath, request.stores.config.postgres.slot);
+  const auto record = records.ReadMapping(request.type.mapping.name);
+  if (!record.ok()) return ErrorOf(record.status());
+  if (!*record) return false;
+  return (*record)->sweep.value_or(Position()).ordinal != 0 ||
+         (*record)->TruncatedUntilIn(positions.generation) > served;
+}
+
 }  // namespace
 
 Expected<RowProof> ProveRow(const Request& request, const RowSql& sql, Transaction* pin) {
@@ -65,29 +126,25 @@ Expected<RowProof> ProveRow(const Request& request, const RowSql& sql, Transacti
                   row.truth(0, 2) || PairKnowsRowsOf(request, NumberOf<uint32_t>(row.text(0, 1)))};
 }
 
-Done AwaitPairOfRow(const Request& request, Transaction* pin) {
-  if (PassesFreshRead(request)) return client::Nothing();
-  // The stream reads only the flushed log, and this message's commit flushes it. A row is pinned
-  // only if it is busy, and then its next commit does that.
-  const auto flushed = AskBeforePublish(
-      request, pin, Statement{"SELECT pg_catalog.pg_logical_emit_message(true, 'fastpath', '')"});
-  if (!flushed.ok()) return flushed.error();
-  const absl::StatusOr<Lsn> position = ParseLsn(flushed->front().text(0, 0));
-  if (!position.ok()) return ErrorOf(position.status());
-  const std::string& name = request.type.mapping.name;
-  for (; SteadyNow() + kPassedRowPause < request.until; SleepFor(kPassedRowPause)) {
-    const Expected<client::GetAnswer> got = GetPairRecord(request);
-    if (!got.ok()) return got.error();
-    if (!got->item) continue;
-    PairRecord record;
-    record.confirmed = ParseLsn(TextAt(*got->item, "confirmed")).value_or(0);
-    record.ahead = {NumberAt(*got->item, "ahead"), TextsAt(*got->item, "except")};
-    if (Covers(record.ServedFor(name), *position)) return client::Nothing();
-  }
-  return Error{ErrorClass::kDeadline,
-               absl::StrCat("cannot publish ", name,
-                            ": the pair has not read the row's latest commit, so the draft may be "
-                            "that of a deleted row. See `fastpath-pair status`")};
+Expected<bool> ProveByStream(const Request& request, Transaction* pin) {
+  const auto slot = AskBeforePublish(
+      request, pin, Statement{kSlotHasReader, {request.stores.config.postgres.slot}});
+  if (!slot.ok()) return slot.error();
+  if (slot->front().size() == 0) return true;  // The stream has a gap, and will show no DELETE.
+  const bool connected = slot->front().truth(0, 0);
+  const auto pair_answers = [&](Instant::duration limit) {
+    return connected && AwaitPairOfRow(WithHalfOfTime(request, limit), pin).ok();
+  };
+  if (pair_answers(kPairBeforeLog)) return true;
+  const Expected<bool> deleted = PairOwesDeletion(connected ? WithHalfOfTime(request) : request);
+  if (deleted.ok() && !*deleted) return true;
+  if (!deleted.ok() && deleted.error().sql_state == kInsufficientPrivilege)
+    return pair_answers(kPairWithoutLog);
+  const Done passed = AwaitPairOfRow(request, pin);
+  if (passed.ok()) return true;
+  if (deleted.ok()) return passed.error();
+  return Error{passed.error().kind,
+               absl::StrCat(passed.error().message, "; ", deleted.error().message)};
 }
 
 }  // namespace fastpath::hybrid::repository

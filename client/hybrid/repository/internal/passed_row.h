@@ -13,13 +13,15 @@ namespace fastpath::hybrid::repository {
 inline constexpr char kInsufficientPrivilege[] = "42501";
 
 struct RowProof {
-  std::string writer;   // The row's xmin. It is empty if the role may not read it.
-  bool passed = false;  // Drafts that are read from now on are this row's, as long as it stays.
+  std::string writer;    // The row's xmin. It is empty if the role may not read it.
+  bool passed = false;   // Drafts that are read from now on are this row's, as long as it stays.
+  bool assumed = false;  // Neither the pair nor the log can tell, so no DELETE is assumed.
 };
 
-// It needs no daemon.
+// It needs neither a daemon nor the log.
 Expected<RowProof> ProveRow(const Request& request, const RowSql& sql, Transaction* pin);
-// Waits until the pair has read all commits up to now.
-Done AwaitPairOfRow(const Request& request, Transaction* pin);
+// Asks the pair, or else the log, about all commits up to now. After a DELETE of the key it waits
+// for the pair. Returns false if the pair does not answer and the role may not read the log.
+Expected<bool> ProveByStream(const Request& request, Transaction* pin);
 
 }  // namespace fastpath::hybrid::repository

@@ -20,7 +20,7 @@ import pair  # noqa: E402
 
 MANUAL = (pair.ROOT / "client/hybrid/REPOSITORY.md").read_text(encoding="utf-8")
 PLAIN = ("notes", "unfollowed", "shaped")
-ENDING = {"reused": "false", "reused_fresh": "true", "stayed": "true"}
+ENDING = {"reused": "false", "reused_fresh": "true", "stayed": "true", "unread": "true"}
 TABLES = "".join(f"CREATE TABLE {name} (id bigint PRIMARY KEY, title text, version bigint NOT NULL DEFAULT 1);"
                  for name in (*PLAIN, "sketch")) + """
 CREATE TABLE moving (LIKE proposals INCLUDING ALL);
@@ -28,6 +28,7 @@ CREATE TABLE missed (LIKE proposals INCLUDING ALL);
 CREATE TABLE reused (LIKE proposals INCLUDING ALL);
 CREATE TABLE reused_fresh (LIKE proposals INCLUDING ALL);
 CREATE TABLE stayed (LIKE proposals INCLUDING ALL);
+CREATE TABLE unread (LIKE proposals INCLUDING ALL);
 CREATE TABLE lines (owner uuid, n int, "odd"".name" jsonb, colour text, PRIMARY KEY (owner, n));
 CREATE TABLE audit (what text UNIQUE DEFERRABLE INITIALLY DEFERRED);
 """
@@ -99,6 +100,12 @@ class Servers:
 
     def resume_pair(self):
         self.daemon.signal(signal.SIGCONT)
+
+    def end_pair(self):
+        self.daemon.end()
+
+    def start_pair(self):
+        self.daemon.start()
 
     def split_twice_around(self, pid, *statement):
         """Runs an UPDATE of `notes` between two splits. The calling program is suspended, so its caches see none of it."""

@@ -275,6 +275,62 @@ TEST(Writes, PublishOfARowThatStayedNeedsNoDaemon) {
   }
 }
 
+// Makes a role that may read the columns of `unread`, but not its xmin.
+RepositoryOptions WithColumnRole(Process& admin, const std::string& role, const char* attribute) {
+  admin.Sql("CREATE ROLE " + role + " LOGIN " + attribute);
+  admin.Sql("GRANT SELECT (id, title, state, body, draft, version), UPDATE ON unread TO " + role);
+  admin.Sql("GRANT USAGE ON SCHEMA fastpath_pair TO " + role);
+  admin.Sql("GRANT SELECT, INSERT, UPDATE ON fastpath_pair.versions TO " + role);
+  RepositoryOptions options;
+  options.postgres_url = admin->config().postgres.url + " user=" + role;
+  return options;
+}
+
+struct EndedPair {
+  EndedPair() { Ask("end_pair"); }
+  ~EndedPair() { Ask("start_pair"); }
+};
+
+TEST(Writes, PublishTellsAnUpdateFromADeleteWithoutTheDaemon) {
+  Process app("unread");
+  Process with_log("unread", WithColumnRole(app, "with_log", "REPLICATION"));
+  Process without_log("unread", WithColumnRole(app, "without_log", "NOREPLICATION"));
+  const Key stayed = app.Insert("unread", 1);
+  const Key deleted = app.Insert("unread", 2);
+  const Key moved = app.Insert("unread", 3);
+  app.Sql("UPDATE unread SET title = 'second', version = 2 WHERE id = 2");
+  app.AwaitItem(deleted, "second");
+  const auto expect_refusal = [](Process& process, const Key& key) {
+    const Expected<Saved> saved = process->Publish(key, {}, kAnyVersion, {.deadline = 1s});
+    EXPECT_TRUE(!saved.ok() && saved.error().retryable()) << Told(saved);
+  };
+  {
+    const EndedPair ended;
+    for (const Key& key : {deleted, moved}) Must(app->Save(key, DraftOf("secret"), kAnyVersion));
+    app.Sql("DELETE FROM unread WHERE id = 2");
+    app.Sql("UPDATE unread SET id = 4 WHERE id = 3");
+    app.Sql("INSERT INTO unread (id) VALUES (2), (3)");
+    std::string text;
+    for (Process* const each : {&app, &with_log, &without_log}) {
+      text += "own";
+      Must(app->Save(stayed, DraftOf(text), kAnyVersion));
+      app.Sql("UPDATE unread SET title = 'by SQL' WHERE id = 1");
+      Must(PublishBody(*each, stayed, kAnyVersion));
+      EXPECT_EQ(app.Sql("SELECT body FROM unread WHERE id = 1"), text);
+      expect_refusal(*each, deleted);
+    }
+    expect_refusal(app, moved);
+    Must(app->Save(stayed, DraftOf("secret"), kAnyVersion));
+    app.Sql("TRUNCATE unread");
+    app.Sql("INSERT INTO unread (id, title) VALUES (1, 'new')");
+    expect_refusal(app, stayed);
+  }
+  app.AwaitItem(stayed, "new");
+  Eventually("no copy of the slot is left", [&] {
+    return app.Sql("SELECT count(*) FROM pg_replication_slots WHERE temporary") == "0";
+  });
+}
+
 TEST(Writes, PublishEndsAlthoughSqlChangesTheRowDuringEachTry) {
   Process app("stayed");
   const Key key = app.Insert("stayed", 4);
