@@ -15,9 +15,8 @@ namespace fastpath::hybrid::repository {
 namespace {
 
 constexpr std::chrono::milliseconds kPassedRowPause{20};
-// A connected daemon gets the first time before the log is read, and the second if it may not be.
+// A connected daemon gets this time before the log is read.
 constexpr std::chrono::seconds kPairBeforeLog{1};
-constexpr std::chrono::seconds kPairWithoutLog{2};
 
 constexpr char kSlotHasReader[] = R"(
 SELECT active FROM pg_catalog.pg_get_replication_slots()
@@ -126,25 +125,26 @@ Expected<RowProof> ProveRow(const Request& request, const RowSql& sql, Transacti
                   row.truth(0, 2) || PairKnowsRowsOf(request, NumberOf<uint32_t>(row.text(0, 1)))};
 }
 
-Expected<bool> ProveByStream(const Request& request, Transaction* pin) {
+Done ProveByStream(const Request& request, Transaction* pin) {
   const auto slot = AskBeforePublish(
       request, pin, Statement{kSlotHasReader, {request.stores.config.postgres.slot}});
   if (!slot.ok()) return slot.error();
-  if (slot->front().size() == 0) return true;  // The stream has a gap, and will show no DELETE.
+  // Without a slot the stream has a gap, and will show no DELETE.
+  if (slot->front().size() == 0) return client::Nothing();
   const bool connected = slot->front().truth(0, 0);
-  const auto pair_answers = [&](Instant::duration limit) {
-    return connected && AwaitPairOfRow(WithHalfOfTime(request, limit), pin).ok();
-  };
-  if (pair_answers(kPairBeforeLog)) return true;
+  if (connected && AwaitPairOfRow(WithHalfOfTime(request, kPairBeforeLog), pin).ok())
+    return client::Nothing();
   const Expected<bool> deleted = PairOwesDeletion(connected ? WithHalfOfTime(request) : request);
-  if (deleted.ok() && !*deleted) return true;
-  if (!deleted.ok() && deleted.error().sql_state == kInsufficientPrivilege)
-    return pair_answers(kPairWithoutLog);
-  const Done passed = AwaitPairOfRow(request, pin);
-  if (passed.ok()) return true;
-  if (deleted.ok()) return passed.error();
-  return Error{passed.error().kind,
-               absl::StrCat(passed.error().message, "; ", deleted.error().message)};
+  if (deleted.ok() && !*deleted) return client::Nothing();
+  Done passed = AwaitPairOfRow(request, pin);
+  if (passed.ok() || deleted.ok()) return passed;
+  Error error = passed.error();
+  if (deleted.error().sql_state == kInsufficientPrivilege) {
+    error.message += ". Start the daemon, or give the repository's role REPLICATION";
+  } else {
+    absl::StrAppend(&error.message, "; ", deleted.error().message);
+  }
+  return error;
 }
 
 }  // namespace fastpath::hybrid::repository

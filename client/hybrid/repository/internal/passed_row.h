@@ -13,15 +13,14 @@ namespace fastpath::hybrid::repository {
 inline constexpr char kInsufficientPrivilege[] = "42501";
 
 struct RowProof {
-  std::string writer;    // The row's xmin. It is empty if the role may not read it.
-  bool passed = false;   // Drafts that are read from now on are this row's, as long as it stays.
-  bool assumed = false;  // Neither the pair nor the log can tell, so no DELETE is assumed.
+  std::string writer;   // The row's xmin. It is empty if the role may not read it.
+  bool passed = false;  // Drafts that are read from now on are this row's, as long as it stays.
 };
 
 // It needs neither a daemon nor the log.
 Expected<RowProof> ProveRow(const Request& request, const RowSql& sql, Transaction* pin);
-// Asks the pair, or else the log, about all commits up to now. After a DELETE of the key it waits
-// for the pair. Returns false if the pair does not answer and the role may not read the log.
-Expected<bool> ProveByStream(const Request& request, Transaction* pin);
+// Asks the pair, or else the log, about all commits up to now. It waits for the pair if the log
+// shows a DELETE of the key, or cannot be read.
+Done ProveByStream(const Request& request, Transaction* pin);
 
 }  // namespace fastpath::hybrid::repository

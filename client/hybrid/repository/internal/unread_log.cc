@@ -14,7 +14,9 @@ namespace {
 
 constexpr int kUnreadMessagesLimit = 100'000;
 constexpr std::chrono::milliseconds kSlotCopyPause{10};
-constexpr char kNoFreeSlot[] = "53400";
+constexpr int kSlotsLeftFree = 2;  // They are for the daemon's copies and for standbys.
+constexpr char kSlotCopyName[] = "fastpath_publish_log_copy";
+constexpr char kSlotNameTaken[] = "42710";
 constexpr char kReadingUnreadLog[] = "look for a DELETE in a copy of the pair's replication slot";
 
 // Only the flushed log can be decoded.
@@ -22,20 +24,26 @@ constexpr char kFlushUnreadLog[] = R"(
 SELECT pg_catalog.set_config('synchronous_commit', 'local', true),
   pg_catalog.pg_logical_emit_message(true, 'fastpath', ''))";
 
-// Only the role that has logged in may replicate.
-constexpr char kLeaveSetRole[] = R"(SELECT pg_catalog.set_config('role', 'none', true))";
+// Tells whether $2 slots stay free beside the copy $1.
+constexpr char kHasRoomForSlotCopy[] = R"(
+SELECT pg_catalog.current_setting('max_replication_slots')::int - count(*) > $2
+FROM pg_catalog.pg_get_replication_slots() WHERE slot_name <> $1)";
 
-constexpr char kMakeSlotCopy[] = R"(
-SELECT pg_catalog.pg_copy_logical_replication_slot(
-  $1, ('fastpath_publish_' || pg_catalog.pg_backend_pid())::name, true))";
+// The callers of one database queue for the copy $1. Only the role that has logged in may
+// replicate. A caller that stops reading its answer loses the connection, and thereby the copy.
+constexpr char kQueueForSlotCopy[] = R"(
+SELECT pg_catalog.set_config('role', 'none', true),
+  pg_catalog.set_config('tcp_user_timeout', '10s', true),
+  pg_catalog.pg_advisory_xact_lock(pg_catalog.hashtextextended($1, 0)))";
+
+constexpr char kMakeSlotCopy[] = "SELECT pg_catalog.pg_copy_logical_replication_slot($1, $2, true)";
 
 // Returns the descriptions of the table $2.$3. From the commits that end after $4, it also returns
 // each TRUNCATE, and the table's changes that have an old key. pgoutput.cc has the grammar.
 constexpr char kPeekAtSlotCopy[] = R"(
 SELECT pg_catalog.encode(data, 'hex') FROM (
   SELECT data, place, kind, max(lsn) OVER (PARTITION BY xid::text) AS ended
-  FROM pg_catalog.pg_logical_slot_peek_binary_changes(
-    ('fastpath_publish_' || pg_catalog.pg_backend_pid())::name, NULL, NULL,
+  FROM pg_catalog.pg_logical_slot_peek_binary_changes($6, NULL, NULL,
     'proto_version', '1', 'publication_names', $1) WITH ORDINALITY log (lsn, xid, data, place),
     pg_catalog.substr(data, 1, 1) kind
   WHERE kind IN ('C', 'T')
@@ -46,10 +54,8 @@ SELECT pg_catalog.encode(data, 'hex') FROM (
       WHERE n.nspname = $2 AND c.relname = $3)) found
 WHERE kind = 'R' OR kind <> 'C' AND ended - '0/0'::pg_lsn > $4 ORDER BY place LIMIT $5)";
 
-// After an error, PostgreSQL drops the copy by itself.
-constexpr char kDropSlotCopy[] = R"(
-SELECT pg_catalog.pg_drop_replication_slot(
-  ('fastpath_publish_' || pg_catalog.pg_backend_pid())::name))";
+// After an error or a lost connection, PostgreSQL drops the copy by itself.
+constexpr char kDropSlotCopy[] = "SELECT pg_catalog.pg_drop_replication_slot($1)";
 
 Expected<Rows> PeekAtUnreadLog(const Request& request, Lsn served) {
   Stores& stores = request.stores;
@@ -57,21 +63,31 @@ Expected<Rows> PeekAtUnreadLog(const Request& request, Lsn served) {
     return Await(stores.row_gets,
                  [&] { return stores.pool.Read(statements, kReadingUnreadLog, request.until); });
   };
-  if (const auto flushed = ask({Statement{kFlushUnreadLog}}); !flushed.ok()) return flushed.error();
+  const std::string name = kSlotCopyName;
+  const auto room = ask({Statement{kFlushUnreadLog},
+                         Statement{kHasRoomForSlotCopy, {name, absl::StrCat(kSlotsLeftFree)}}});
+  if (!room.ok()) return room.error();
+  if (!room->back().truth(0, 0)) {
+    return Error{ErrorClass::kOverloaded,
+                 absl::StrCat("cannot ", kReadingUnreadLog, ": ", kSlotsLeftFree,
+                              " slots must stay free; raise max_replication_slots")};
+  }
   const Relation& relation = request.type.table->relation();
-  const Statement copy{kMakeSlotCopy, {stores.config.postgres.slot}};
-  const Statement peek{kPeekAtSlotCopy,
-                       {Postgres::QuoteName(stores.config.postgres.publication), relation.schema,
-                        relation.name, absl::StrCat(served), absl::StrCat(kUnreadMessagesLimit)}};
+  const Statement copy{kMakeSlotCopy, {stores.config.postgres.slot, name}};
+  const Statement peek{
+      kPeekAtSlotCopy,
+      {Postgres::QuoteName(stores.config.postgres.publication), relation.schema, relation.name,
+       absl::StrCat(served), absl::StrCat(kUnreadMessagesLimit), name}};
   for (; SteadyNow() + kSlotCopyPause < request.until; SleepFor(kSlotCopyPause)) {
     if (stores.copies_slot.exchange(true)) continue;
-    const auto rows = ask({Statement{kLeaveSetRole}, copy, peek, Statement{kDropSlotCopy}});
+    const auto rows =
+        ask({Statement{kQueueForSlotCopy, {name}}, copy, peek, Statement{kDropSlotCopy, {name}}});
     stores.copies_slot = false;
     if (rows.ok()) return (*rows)[2];
-    if (rows.error().sql_state != kNoFreeSlot) return rows.error();
+    if (rows.error().sql_state != kSlotNameTaken) return rows.error();
   }
-  return Error{ErrorClass::kDeadline,
-               absl::StrCat("cannot ", kReadingUnreadLog, ": no slot became free in time")};
+  return Error{ErrorClass::kDeadline, absl::StrCat("cannot ", kReadingUnreadLog, ": ", name,
+                                                   " did not become free in time")};
 }
 
 // The table may have had other columns at that commit. A key that cannot be read may be this one.

@@ -1,7 +1,7 @@
 // Looks for a key's DELETE in the commits that the pair has not read. It decodes a temporary copy
 // of the pair's replication slot, so it neither needs nor disturbs a daemon.
 //
-// Threads: any; calls block. A repository has one such copy at a time.
+// Threads: any; calls block. The copy has a fixed name, so a server has at most one.
 #pragma once
 
 #include "client/hybrid/repository/internal/entity_type.h"

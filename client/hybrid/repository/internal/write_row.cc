@@ -68,10 +68,6 @@ class RowWrite {
       proved_ = proof->passed && (same || tries == kTriesWithoutPin);
       const auto in_row = [&](const auto& each) { return row[each.first] == each.second.datum; };
       if (proved_ || std::ranges::all_of(*drafts, in_row)) return drafts;
-      if (proof->assumed) {
-        if (const Done stayed = CheckNotReplaced(row); !stayed.ok()) return stayed.error();
-        return drafts;
-      }
       transaction_.reset();
       before = std::move(row);
     }
@@ -140,24 +136,9 @@ class RowWrite {
     }
     Expected<RowProof> proof = ProveRow(request_, *sql_, pin);
     if (!proof.ok() || proof->passed || tries == 0) return proof;
-    const Expected<bool> known = ProveByStream(request_, pin);
-    if (!known.ok()) return known.error();
-    proof->passed = *known;
-    proof->assumed = !*known;
+    if (const Done passed = ProveByStream(request_, pin); !passed.ok()) return passed.error();
+    proof->passed = true;
     return proof;
-  }
-
-  // The version of a row that stayed is never below its item's.
-  Done CheckNotReplaced(const Row& row) const {
-    const EntityType& type = request_.type;
-    const EntityTable::Field* const field = type.table->Find(type.version_attribute);
-    if (field == nullptr ||
-        NumberOf<uint64_t>(row[field->column].text) >= type.VersionIn(draft_.item))
-      return client::Nothing();
-    return Error{ErrorClass::kUnavailable,
-                 "cannot " + trying_ +
-                     ": the row's version is below its item's, so the draft may be that of a "
-                     "deleted row. See `fastpath-pair status`"};
   }
 
   Error Mismatch(uint64_t seen) {

@@ -300,9 +300,20 @@ TEST(Writes, PublishTellsAnUpdateFromADeleteWithoutTheDaemon) {
   const Key moved = app.Insert("unread", 3);
   app.Sql("UPDATE unread SET title = 'second', version = 2 WHERE id = 2");
   app.AwaitItem(deleted, "second");
-  const auto expect_refusal = [](Process& process, const Key& key) {
-    const Expected<Saved> saved = process->Publish(key, {}, kAnyVersion, {.deadline = 1s});
-    EXPECT_TRUE(!saved.ok() && saved.error().retryable()) << Told(saved);
+  Must(app->Save(stayed, DraftOf("early"), kAnyVersion));
+  Must(PublishBody(without_log, stayed, kAnyVersion));
+  // On a slow machine, the deadline may pass at an earlier step.
+  const auto expect_refusal = [](Process& process, const Key& key, const std::string& words = "") {
+    Eventually("a refusal says " + words, [&] {
+      const Expected<Saved> saved = process->Publish(key, {}, kAnyVersion, {.deadline = 1s});
+      EXPECT_TRUE(!saved.ok() && saved.error().retryable()) << Told(saved);
+      return saved.ok() || saved.error().message.find(words) != std::string::npos;
+    });
+  };
+  const auto await_no_copy = [&] {
+    Eventually("no copy of the slot is left", [&] {
+      return app.Sql("SELECT count(*) FROM pg_replication_slots WHERE temporary") == "0";
+    });
   };
   {
     const EndedPair ended;
@@ -311,7 +322,7 @@ TEST(Writes, PublishTellsAnUpdateFromADeleteWithoutTheDaemon) {
     app.Sql("UPDATE unread SET id = 4 WHERE id = 3");
     app.Sql("INSERT INTO unread (id) VALUES (2), (3)");
     std::string text;
-    for (Process* const each : {&app, &with_log, &without_log}) {
+    for (Process* const each : {&app, &with_log}) {
       text += "own";
       Must(app->Save(stayed, DraftOf(text), kAnyVersion));
       app.Sql("UPDATE unread SET title = 'by SQL' WHERE id = 1");
@@ -321,14 +332,26 @@ TEST(Writes, PublishTellsAnUpdateFromADeleteWithoutTheDaemon) {
     }
     expect_refusal(app, moved);
     Must(app->Save(stayed, DraftOf("secret"), kAnyVersion));
+    for (const Key& key : {stayed, moved})
+      expect_refusal(without_log, key, "the daemon, or give the repository's role REPLICATION");
+    await_no_copy();
+    app.Sql("SELECT pg_create_physical_replication_slot('fastpath_publish_log_copy')");
+    expect_refusal(with_log, stayed, "fastpath_publish_log_copy");
+    app.Sql("SELECT pg_drop_replication_slot('fastpath_publish_log_copy')");
+    app.Sql(
+        "SELECT pg_create_physical_replication_slot(('standby_' || n)::name) FROM generate_series("
+        "(SELECT count(*) + 3 FROM pg_replication_slots WHERE NOT temporary), "
+        "current_setting('max_replication_slots')::bigint) n");
+    expect_refusal(with_log, stayed, "2 slots must stay free");
+    app.Sql(
+        "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots "
+        "WHERE slot_name LIKE 'standby%'");
     app.Sql("TRUNCATE unread");
     app.Sql("INSERT INTO unread (id, title) VALUES (1, 'new')");
     expect_refusal(app, stayed);
   }
   app.AwaitItem(stayed, "new");
-  Eventually("no copy of the slot is left", [&] {
-    return app.Sql("SELECT count(*) FROM pg_replication_slots WHERE temporary") == "0";
-  });
+  await_no_copy();
 }
 
 TEST(Writes, PublishEndsAlthoughSqlChangesTheRowDuringEachTry) {
