@@ -15,6 +15,7 @@ from year_parts.tools import from_tests
 
 Figures = Iterator[tuple[str, float]]
 LEAST_CACHE_BYTES = 1 << 20
+DEFAULT_GROUPS = 2
 
 
 def rate_of(what: str, count: Callable[[], float], total: int) -> float:
@@ -123,21 +124,26 @@ def memory(layout: Layout) -> Figures:
     cluster.kill()
 
 
-def merged(region: Any) -> int:
-    status = json.loads(region.run("--json", "region", "status").stdout or "{}")
+def merged(region: Any, name: str) -> int:
+    status = json.loads(region.run("--json", "region", "status", name).stdout or "{}")
     return sum(copy.get("link", {}).get("merged", 0) for table in status.get("tables", []) for copy in table["regions"])
 
 
 def link(layout: Layout) -> Figures:
+    """The first region has its items before the second joins. Automatic groups split once it knows of that peer."""
     setting = layout.setting
+    groups, config = (None, "") if layout.groups == DEFAULT_GROUPS else (layout.groups, NO_SPLITS)
     with from_tests("support/regions").Regions(setting.programs, layout.folder, round_trip_ms=setting.round_trip_ms, nodes=NODES,
-                                               groups=layout.groups, settings=NO_SPLITS) as regions:
+                                               groups=groups, settings=config, late=True) as regions:
         east, west = regions
-        regions.create("items", "--partition-key", "id:S")
-        regions.cut()
+        east.fastpath("table", "create", "items", "--partition-key", "id:S")
         layout.import_items(east, "items")
+        yield "a late region's first join", setting.items / timed(east, "region", "add", "--quiet", "items", west.name)
+        regions.create("missed", "--partition-key", "id:S")
+        regions.cut()
+        layout.import_items(east, "missed")
         regions.heal()
-        yield "a region's link", rate_of("merged", lambda: merged(west), setting.items)
+        yield "a region catches up", rate_of("merged", lambda: merged(west, "missed"), setting.items)
 
 
 # The backup and the rebuild copy all data, so they come before the cases that add some.

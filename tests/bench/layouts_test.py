@@ -24,7 +24,7 @@ class LayoutsTest(unittest.TestCase):
         with folder() as data:
             text = subprocess.check_output([ROOT / "bench/layouts", *cases, "--bin", os.environ["FASTPATH_BIN"], "--data", data / "layouts",
                                             "--items", "500", "--seconds", "2", "--against", "3"], text=True)
-        self.assertEqual(len(text.partition("|---|\n")[2].splitlines()), 9, text)
+        self.assertEqual(len(text.partition("|---|\n")[2].splitlines()), 10, text)
 
 
 if __name__ == "__main__":

@@ -64,7 +64,7 @@ class Proxy:
 
 
 class Region(CommandLine):
-    """The cluster of one region. Its commands go straight to its first node.
+    """The cluster of one region. Its commands go straight to its first node. If `groups` is None, they are automatic.
 
     With `secure` it requires TLS and keys. Its authority is `ca_file` then, and `key` is a line "ID SECRET" with all rights.
     """
@@ -92,7 +92,7 @@ class Region(CommandLine):
             arguments += ["--tls-ca", self.ca_file, "--tls-cert", self.data / "tls/node.crt", "--tls-key", self.data / "tls/node.key",
                           "--admin-key-file", self.data / "root.key", "--require-keys"]
         if place == 0 and not self._formed:
-            return [*arguments, "--bootstrap", f"--groups={self.groups}"]
+            return [*arguments, "--bootstrap", *([f"--groups={self.groups}"] if self.groups else [])]
         return [*arguments, *(f"--seed={other.address('peer')}" for other in self.nodes if other is not node)]
 
     def launch(self, **variables):
@@ -154,13 +154,18 @@ class Regions:
 
     `settings` is more TOML for all nodes, where {data} stands for the region's folder. Nodes and proxies end with the
     thread that made them, or with `close`. With `paired`, the health of a region covers the pair fastpath_NAME.
+    With `late`, the first cluster is founded without peers, and learns of them by a restart.
     """
 
     def __init__(self, programs, data, names=("east", "west"), round_trip_ms=0, nodes=1, groups=2, secure=False, settings="",
-                 paired=False):
+                 paired=False, late=False):
         self._regions = [Region(programs, pathlib.Path(data) / name, nodes, groups, secure) for name in names]
         self._settings, self._paired = settings, paired
         self.proxy = Proxy([node.ports["client"] for region in self for node in region.nodes], round_trip_ms)
+        if late:
+            self[0].config_file.touch()
+            self[0].start()
+            self[0].kill()
         for region in self:
             self._configure(region)
             region.launch()
