@@ -1,6 +1,7 @@
 #include "node/io/shared_settings.h"
 
 #include <filesystem>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -13,6 +14,7 @@
 #include "client/backup/store.h"
 #include "node/config/keys.h"
 #include "partition/auth/sigv4.h"
+#include "partition/placement/splits.h"
 
 namespace fastpath::node {
 namespace {
@@ -107,6 +109,14 @@ peer::SharedSetting SettingOfForm(const std::string& key, const SettingForm& for
   return setting;
 }
 
+// With automatic groups, a default rate applies to large groups only if it is set. The key's
+// released form cannot show that, so it gets a second name. Other rates differ under the first.
+void AddRateOfLargeGroups(const std::string& key, std::optional<uint64_t> rate, uint64_t usual,
+                          std::vector<peer::SharedSetting>& settings) {
+  if (rate.value_or(usual) != usual) return;
+  settings.push_back(SettingOfForm(key + " for large groups", {rate ? absl::StrCat(usual) : ""}));
+}
+
 }  // namespace
 
 std::vector<peer::SharedSetting> SharedSettingsOf(Config config, const KeysInUse& in_use) {
@@ -116,6 +126,13 @@ std::vector<peer::SharedSetting> SharedSettingsOf(Config config, const KeysInUse
     // The file's keys were added to the table, and only their sum matters.
     const char* also = key.name == "gateway.access_keys" ? " or gateway.keys_file" : "";
     settings.push_back(SettingOfForm(key.name + also, FormOfKey(key, config, in_use)));
+  }
+  if (in_use.automatic_groups) {
+    const placement::SplitLimits& limits = config.node.split.limits;
+    AddRateOfLargeGroups("split.reads_per_second", limits.reads_per_second,
+                         placement::kDefaultSplitReads, settings);
+    AddRateOfLargeGroups("split.writes_per_second", limits.writes_per_second,
+                         placement::kDefaultSplitWrites, settings);
   }
   // Each node may reach a peer by its own addresses and keys.
   std::set<std::string> peers;

@@ -18,7 +18,8 @@ namespace fastpath::node {
 struct KeysInUse {
   std::shared_ptr<const client::backup::MasterKeys> master_keys;  // Null: it has none.
   std::shared_ptr<const client::internal::TlsCredentials> tls;    // Null: TLS is off.
-  bool required = false;  // By the cluster, or by access.require_keys.
+  bool required = false;          // By the cluster, or by access.require_keys.
+  bool automatic_groups = false;  // Only nodes with a replica of meta know it, and order splits.
 
   bool operator==(const KeysInUse&) const = default;
 };

@@ -113,6 +113,17 @@ TEST_F(SharedSettings, AKeyThatOneNodeLacksDiffers) {
   EXPECT_EQ(Settled(), Keys{"2 access.require_keys"});
 }
 
+TEST_F(SharedSettings, ADefaultRateThatIsSetDiffersOnlyWithAutomaticGroups) {
+  const std::string usual = "split = {reads_per_second = 50000, writes_per_second = 10000}";
+  const KeysInUse automatic{.automatic_groups = true};
+  EXPECT_EQ(Between("", usual), Keys{});
+  EXPECT_EQ(Between("", usual, automatic), (Keys{"2 split.reads_per_second for large groups",
+                                                 "2 split.writes_per_second for large groups"}));
+  Start(1, "");  // It reports only the released forms.
+  EXPECT_EQ(Settled(), Keys{});
+  EXPECT_EQ(Between("", "split.reads_per_second = 7", automatic), Keys{"2 split.reads_per_second"});
+}
+
 TEST_F(SharedSettings, OnlyTheFirstMasterKeysPlaceMatters) {
   const auto in_order = [](const std::string& names) {
     using client::backup::MasterKeys;
