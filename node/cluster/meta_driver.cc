@@ -407,7 +407,7 @@ api::ClusterResult MetaDriver::Describe(const Replica& meta,
       Overview(layout, *census_, {mover_->Overhead(), env_.options->balance.bytes_per_second});
   result.mutable_waits_for()->append(OddVersionInWords(*meta.machine(), *census_));
   *result.mutable_splits() = SplitsOf(meta);
-  splitter_->Describe(meta, result);
+  splitter_->Describe(meta, layout, result);
   return result;
 }
 

@@ -402,7 +402,8 @@ void Splitter::Ask(const api::GroupDescriptor& group, const api::SplitOrder& ord
 
 // ------------------------------------------------------------------ operators
 
-void Splitter::Describe(const Replica& meta, api::ClusterResult& result) const {
+void Splitter::Describe(const Replica& meta, const placement::Layout& layout,
+                        api::ClusterResult& result) const {
   const partition::StateMachine& state = *meta.machine();
   api::SplitsStatus& status = *result.mutable_splits();
   status.set_manual(env_.options->split.manual || result.paused());
@@ -421,7 +422,7 @@ void Splitter::Describe(const Replica& meta, api::ClusterResult& result) const {
   };
   if (state.placement().grows && !status.manual() && status.waits_for().empty()) {
     if (std::ranges::any_of(state.map().groups(), too_wide)) result.set_settled(false);
-    AnnounceSplitsForNodes(state, census_->LayoutOf(state), growth_, status);
+    AnnounceSplitsForNodes(state, layout, growth_, status);
   }
   for (const auto& [number, order] : state.placement().splits) {
     api::SplitsStatus::Pending& pending = *status.add_pending();

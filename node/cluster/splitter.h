@@ -31,7 +31,9 @@ class Splitter {
   bool TakePostponements(Replica& meta, const peer::Report& report);
   void Drive(Replica& meta);
 
-  void Describe(const Replica& meta, api::ClusterResult& result) const;
+  // `layout` includes the change that an operator asks for.
+  void Describe(const Replica& meta, const placement::Layout& layout,
+                api::ClusterResult& result) const;
   // Answers a request that has `split`. `reply` describes the cluster before the change.
   void Order(Replica& meta, const api::ClusterRequest& request, api::AuditEntry audit,
              api::Reply reply, ReplyDone done);

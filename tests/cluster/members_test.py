@@ -9,7 +9,7 @@ import threading
 import unittest
 
 import effort
-from node import Node, eventually, folder
+from node import Node, eventually, folder, free_ports
 
 BIN = pathlib.Path(os.environ["FASTPATH_BIN"])
 IMPORTED = 500
@@ -80,6 +80,37 @@ class Members(unittest.TestCase):
             exported = map(json.loads, self.fastpath("export", "--quiet", "ledger", "-").splitlines())
             self.assertEqual(sorted(exported, key=lambda item: item["id"]), [{"id": 0, "n": self.acknowledged}, *items])
             self.fastpath("cluster", "digest")
+
+
+class AutomaticGroups(unittest.TestCase):
+    def setUp(self):
+        self.data, self.nodes = self.enterContext(folder()), []
+        self.first = self.start()
+        self.start()
+        self.start("split.writes_per_second = 10000")
+        self.fastpath("cluster", "wait", "--nodes", "3")
+
+    def start(self, toml=""):
+        config = self.data / f"node{len(self.nodes)}.toml"
+        config.write_text(toml)
+        role = f"--seed={self.first.address('peer')}" if self.nodes else "--bootstrap"
+        node = Node(BIN, config.with_suffix(""), "--config", config, "--memory-share=1/8", role)
+        self.addCleanup(node.kill)
+        self.nodes.append(node)
+        return node
+
+    def fastpath(self, *arguments):
+        return self.first.fastpath("--timeout", "120", *arguments)
+
+    def test_the_operator_hears_what_will_split_them(self):
+        eventually("the third node differs", lambda: "per_second for large groups" in self.first.run("cluster", "status").stdout,
+                   interval_s=0.5)
+        self.assertIn("groups to split: 2", self.fastpath("cluster", "add", "--dry-run", f"127.0.0.1:{free_ports(1)}"))
+        added = self.start().endpoint
+        said = self.fastpath("cluster", "add", added)
+        self.assertIn("nothing is moving; groups to split: 2", said)
+        self.assertIn("`fastpath cluster split` does not wait", said)
+        self.assertEqual(json.loads(self.fastpath("--json", "cluster", "drain", "--dry-run", added))["pending_splits"], 0)
 
 
 if __name__ == "__main__":

@@ -173,6 +173,7 @@ Exit ChangeCluster(Context& context, api::ClusterRequest request, const MoveOpti
   }
   PrintShares(result);
   PrintMoves(result, /*planned=*/options.dry_run);
+  if (!result.splits().pending().empty()) PrintSplitProgress(result.splits());
   if (options.dry_run) PrintLine("dry run: nothing was changed");
   return kOk;
 }

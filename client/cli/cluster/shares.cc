@@ -35,13 +35,16 @@ std::string WorkLeft(const api::ClusterResult& result) {
   for (const api::ClusterResult::MoveStatus& move : result.moves()) {
     if (move.bytes() > move.copied_bytes()) bytes += move.bytes() - move.copied_bytes();
   }
-  std::string text = result.settled() && !result.paused() ? "balanced" : "nothing is moving";
+  const int splits = result.splits().pending_size();
+  std::string text =
+      result.settled() && !result.paused() && splits == 0 ? "balanced" : "nothing is moving";
   if (!result.moves().empty()) {
     text = absl::StrCat("replicas to move: ", result.moves_size(), " (", BytesInWords(bytes),
                         "), about ", Duration(static_cast<double>(result.seconds_left())));
   } else if (result.leader_moves() > 0) {
     text = absl::StrCat("leaders to move: ", result.leader_moves());
   }
+  if (splits > 0) absl::StrAppend(&text, "; groups to split: ", splits);
   if (result.paused()) text += "; balancing is paused";
   if (result.tables_held()) text += "; read-only mode: no table is created or deleted";
   if (!result.waits_for().empty()) absl::StrAppend(&text, "; held back: ", result.waits_for());
@@ -96,6 +99,7 @@ void WritePlacement(const api::ClusterResult& result, JsonWriter& json) {
   json.Name("tables_held").Bool(result.tables_held());
   json.Name("waits_for").String(result.waits_for());
   json.Name("seconds_left").Number(result.seconds_left());
+  json.Name("pending_splits").Number(static_cast<uint64_t>(result.splits().pending_size()));
   json.Name("leader_moves").Number(result.leader_moves()).Name("shares").BeginArray();
   for (const api::ClusterResult::NodeStatus& node : result.nodes()) {
     json.BeginObject().Name("node").Number(node.settings().node());
