@@ -49,3 +49,4 @@ said '^[1-3][0-9][0-9] acknowledged'
 said '"found": ?true'
 said '^torn tail: none'
 if grep -q '^LOST' "$work/out"; then fail 'acknowledged writes were lost'; fi
+expect_refused 'made without --groups; leave that option out' cluster/up --bin "$bin" --groups 16
