@@ -365,7 +365,7 @@ void Node::Bootstrap() {
   // A held cluster may go back to programs without the rule, and the old layout cannot split.
   const bool grows = !options_.groups && options_.held_version == 0 && !options_.old_index_layout &&
                      options_.command_version >= partition::kGrowthVersion;
-  // A region with peers would split for its first global table.
+  // A region with peers would split at once.
   const bool few = grows && options_.region.peers.empty();
   const auto groups = static_cast<uint32_t>(
       options_.groups.value_or(few ? placement::kFirstGroups : placement::kFixedGroups));

@@ -98,7 +98,9 @@ Splitter::Splitter(const Environment& environment, const Census* census, std::fu
     : env_(environment),
       census_(census),
       wake_(std::move(wake)),
-      growth_(environment.options->split.lasting_s) {}
+      growth_(environment.options->split.lasting_s) {
+  growth_.set_has_peers(!environment.options->region.peers.empty());
+}
 
 // -------------------------------------------------------------------- reports
 
@@ -295,11 +297,7 @@ void Splitter::Plan(Replica& meta) {
       --turns;
     }
   }
-  if (rows.grows) {
-    growth_.set_has_global_table(
-        std::ranges::any_of(meta.machine()->map().tables(), &api::Table::has_regions));
-    growth_.Judge(census_->LayoutOf(*meta.machine()), candidates);
-  }
+  if (rows.grows) growth_.Judge(census_->LayoutOf(*meta.machine()), candidates);
   const SplitOptions& options = env_.options->split;
   placement::SplitPlan plan =
       placement::PlanSplits(candidates, options.limits, RoomForGroups(*meta.machine()), turns);

@@ -72,7 +72,7 @@ void Growth::Judge(const Layout& layout, std::vector<SplitCandidate>& groups) {
 }
 
 bool Growth::TooWide(uint32_t buckets) const {
-  if (has_global_table_ && buckets > kBucketsOfAllGroups / kFixedGroups) return true;
+  if (has_peers_ && buckets > kBucketsOfAllGroups / kFixedGroups) return true;
   const auto exceeds = [buckets](const Need& need, uint32_t after_s) {
     return need.seconds >= after_s && buckets > kBucketsOfAllGroups / need.groups;
   };

@@ -29,9 +29,9 @@ class Growth {
  public:
   explicit Growth(uint32_t lasting_s) : lasting_s_(lasting_s) {}
 
-  // A link between regions carries one page for each group and round trip. So a cluster with a
-  // global table needs kFixedGroups at once.
-  void set_has_global_table(bool has) { has_global_table_ = has; }
+  // A link between regions carries one page for each group and round trip. So a cluster that
+  // knows other regions needs kFixedGroups at once.
+  void set_has_peers(bool has) { has_peers_ = has; }
   // Takes the state of one second, and sets the last three fields of each candidate.
   void Judge(const Layout& layout, std::vector<SplitCandidate>& groups);
   // Whether a group with so many buckets must split, for even shares of the nodes or for links.
@@ -46,7 +46,7 @@ class Growth {
   };
 
   uint32_t lasting_s_;
-  bool has_global_table_ = false;
+  bool has_peers_ = false;
   Need of_all_;
   Need without_spare_;
   std::map<uint32_t, uint32_t> strained_s_;  // By the group's id.

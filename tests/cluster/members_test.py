@@ -112,6 +112,13 @@ class AutomaticGroups(unittest.TestCase):
         self.assertIn("`fastpath cluster split` does not wait", said)
         self.assertEqual(json.loads(self.fastpath("--json", "cluster", "drain", "--dry-run", added))["pending_splits"], 0)
 
+    def test_they_split_in_the_rolling_restart_that_brings_a_peer(self):
+        for config in self.data.glob("*.toml"):
+            config.write_text(f'[region]\nname = "east"\n[region.peers.west]\nendpoints = ["127.0.0.1:{free_ports(1)}"]\n')
+        self.fastpath("cluster", "rolling-restart")
+        self.fastpath("cluster", "balance")
+        eventually("16 data groups exist", lambda: len(json.loads(self.first.run("--json", "cluster", "status").stdout)["groups"]) == 17)
+
 
 if __name__ == "__main__":
     unittest.main()

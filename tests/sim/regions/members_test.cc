@@ -536,7 +536,7 @@ TEST_F(RegionMembers, VerifyGivesNoVerdictWithoutAllRegionsAndLinks) {
 }
 
 // West is founded with its peer, and east learns of its own later.
-TEST_F(RegionMembers, AutomaticGroupsAreSixteenForAGlobalTable) {
+TEST_F(RegionMembers, AutomaticGroupsAreSixteenBeforeTheFirstJoin) {
   const auto alone = std::make_shared<bool>(true);
   const Shape automatic = Configured([alone](auto& options) {
     options.groups.reset();
@@ -545,14 +545,14 @@ TEST_F(RegionMembers, AutomaticGroupsAreSixteenForAGlobalTable) {
   });
   Make(1, {automatic, automatic});
   EXPECT_EQ(west().Map().groups_size(), 1 + 16);
-  *alone = false;
-  east().Restart();
   east().CreateTable(Things());
   RunFor(10 * kSecond);
   EXPECT_EQ(east().Map().groups_size(), 1 + 2);
+  *alone = false;
+  east().Restart();
+  EXPECT_TRUE(world().WaitFor([this] { return east().Map().groups_size() == 1 + 16; }));
   Writer writer(east(), /*one_key=*/false);
   world().Join(kTable, east(), west());
-  EXPECT_TRUE(world().WaitFor([this] { return east().Map().groups_size() == 1 + 16; }));
   writer.Stop(world());
   RunFor(10 * kSecond);
   EXPECT_EQ(east().Map().groups_size(), 1 + 16);
