@@ -649,6 +649,26 @@ void SplitStory(Log& log) {
   log.Append(SplitOf(2, 3));
 }
 
+// Each split halves the counts of tokens and of returned bytes, down to a sixteenth of the keys.
+void KeyShareStory(Log& log) {
+  log.version = kKeyShareVersion;
+  log.SetTable(TableOf(kTable, kSpace));
+  log.stamp = (GenerationOf(kStart) + 1) * kTokenGeneration;
+  command::Write update = UpdateOf(S("a"), Set("text", S(std::string(64, 'x'))));
+  update.mutable_update()->set_return_values(api::UPDATED_NEW);
+  log.Append(With(update, Session(log, 1, 0)));
+  for (uint64_t number = 0, sequence = 2; sequence < 4; ++number) {
+    Transaction transaction;
+    transaction.token = std::to_string(number);
+    if (model::TokenHash(transaction.token) % kTokensPerCounted != 0) continue;
+    transaction.session = Session(log, sequence++, 1);
+    transaction.fingerprint = 1;
+    transaction.place = storage::BucketOf(model::TokenHash(transaction.token));
+    log.Append(transaction.Begin({UpdateOf(S("b"), Add("n", 1))}));
+  }
+  for (uint32_t epoch = 1; epoch <= 5; ++epoch) log.Append(SplitOf(epoch, epoch + 1));
+}
+
 // The split closes a shard of the present stream only.
 void EarlierStreamStory(Log& log) {
   log.version = kEarlierStreamsVersion;
@@ -1451,6 +1471,7 @@ const std::vector<Story>& Stories() {
                              {"v17_split", SplitStory},
                              {"v26_grace", GraceStory},
                              {"v26_grace_meta", MetaGraceStory},
+                             {"v27_key_share", KeyShareStory},
                              {"v18_journal", JournalStory},
                              {"v23_commits", CommitStory},
                              {"v24_earlier_streams", EarlierStreamStory},
