@@ -1,6 +1,6 @@
 // The core of the two small HTTP servers, http_server.h and node/io/http.h. It listens, limits the
 // number and the time of connections, and renders answers. A connection carries one request.
-// Each server reads requests itself: one is lenient to probes, and the other takes TLS and bodies.
+// Both read it with http_reader.h.
 //
 // Threads: the one that runs the context. Ownership: create both classes with std::make_shared.
 #pragma once

@@ -3,52 +3,29 @@
 #include <asio/io_context.hpp>
 #include <asio/ip/tcp.hpp>
 #include <asio/post.hpp>
-#include <asio/read_until.hpp>
 #include <asio/write.hpp>
-#include <boost/beast/http/empty_body.hpp>
-#include <boost/beast/http/parser.hpp>
 #include <stop_token>
 #include <system_error>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/str_split.h"
 #include "client/monitoring/http_io.h"
 #include "client/monitoring/http_port.h"
+#include "client/monitoring/http_reader.h"
 #include "partition/auth/host_check.h"
 
 namespace fastpath::monitoring {
 namespace {
 
-namespace http = boost::beast::http;
 using asio::ip::tcp;
 
 constexpr int kHttpBacklog = 512;  // Many programs may begin to wait at once.
 constexpr std::chrono::milliseconds kPauseAfterFailedAccept{100};
+static_assert(HttpServer::kHeadLimitBytes == HttpReader::kHeadLimitBytes);
 
 std::string SerializeHttpAnswer(const HttpAnswer& answer) {
   return RenderHttpHead(answer.status, answer.content_type, answer.body.size()) + answer.body;
-}
-
-// `whole` says that the bytes reach to the end of the head. The method and the target are the first
-// two words, so a probe gets its answer even if its request is too long or names no version.
-HttpRequest ParseHttpRequest(const std::string& bytes, bool whole) {
-  const std::pair<std::string, std::string> words = absl::StrSplit(bytes, absl::ByAnyChar(" \r\n"));
-  HttpRequest request{.method = words.first, .target = words.second, .has_unread_headers = true};
-  if (!whole) return request;
-  http::request_parser<http::empty_body> parser;
-  parser.header_limit(2 * HttpServer::kHeadLimitBytes);
-  parser.skip(true);
-  boost::system::error_code error;
-  const std::string head = "GET / HTTP/1.1" + bytes.substr(bytes.find("\r\n"));
-  parser.put(boost::asio::buffer(head), error);
-  request.host = std::string(parser.get()[http::field::host]);
-  request.accept_encoding =
-      absl::AsciiStrToLower(std::string(parser.get()[http::field::accept_encoding]));
-  request.user_agent = std::string(parser.get()[http::field::user_agent]);
-  request.has_unread_headers = error.failed();
-  return request;
 }
 
 // The socket has no pending operation, so any thread may use it without the server's thread.
@@ -115,9 +92,7 @@ class HttpServer::Session : public HttpPort::Connection {
 
   void Start() {
     CloseAfter(kTimeout);
-    asio::async_read_until(
-        socket_, asio::dynamic_buffer(bytes_, kHeadLimitBytes), "\r\n\r\n",
-        [self = Self()](const asio::error_code& error, size_t) { self->Serve(error); });
+    Read();
   }
 
  private:
@@ -128,24 +103,39 @@ class HttpServer::Session : public HttpPort::Connection {
     socket_.close(ignored);
   }
 
-  void Serve(const asio::error_code& error) {
-    const bool too_long = error == asio::error::not_found;
-    if (!socket_.is_open() || (error && !too_long)) return Close();
-    HttpRequest request = ParseHttpRequest(bytes_, !too_long);
-    request.to_loopback = listener_.port_->on_loopback();
+  void Read() {
+    socket_.async_read_some(reader_.Room(),
+                            [self = Self()](const asio::error_code& error, size_t got) {
+                              if (error || !self->socket_.is_open()) return self->Close();
+                              self->Take(got);
+                            });
+  }
+
+  void Take(size_t got) {
+    const HttpReader::Progress progress = reader_.Take(got);
+    if (progress == HttpReader::Progress::kNeedsBytes) return Read();
+    const HttpRequest request{
+        .method = reader_.Method(),
+        .target = reader_.Target(),
+        .host = reader_.Header("Host"),
+        .accept_encoding = absl::AsciiStrToLower(reader_.Header("Accept-Encoding")),
+        .user_agent = reader_.Header("User-Agent"),
+        .has_unread_headers = progress != HttpReader::Progress::kComplete,
+        .to_loopback = listener_.port_->on_loopback()};
     const Outcome outcome = listener_.handler_(request);
     if (const Defer* const defer = std::get_if<Defer>(&outcome)) {
       (*defer)(std::make_unique<SocketReply>(listener_.context_, std::move(socket_)));
       return Close();
     }
-    bytes_ = SerializeHttpAnswer(std::get<HttpAnswer>(outcome));
-    asio::async_write(socket_, asio::buffer(bytes_),
+    answer_ = SerializeHttpAnswer(std::get<HttpAnswer>(outcome));
+    asio::async_write(socket_, asio::buffer(answer_),
                       [self = Self()](const asio::error_code&, size_t) { self->Close(); });
   }
 
   Listener& listener_;
   tcp::socket socket_;
-  std::string bytes_;  // It holds the request, and then the answer.
+  HttpReader reader_{HttpReader::Options{.lenient = true}};
+  std::string answer_;
 };
 
 HttpServer::Listener::Listener(const std::string& address, Handler handler)

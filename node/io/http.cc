@@ -1,20 +1,17 @@
 #include "node/io/http.h"
 
 #include <algorithm>
-#include <array>
 #include <asio/ip/tcp.hpp>
 #include <asio/post.hpp>
-#include <boost/beast/http/parser.hpp>
-#include <boost/beast/http/string_body.hpp>
 #include <chrono>
 #include <optional>
 #include <utility>
 #include <vector>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "client/internal/io/connect.h"
 #include "client/monitoring/http_port.h"
+#include "client/monitoring/http_reader.h"
 #include "node/gateway/console/console.h"
 #include "node/io/resources.h"
 #include "node/io/tls_gate.h"
@@ -25,10 +22,8 @@ namespace fastpath::node {
 namespace {
 
 using asio::ip::tcp;
-namespace http = boost::beast::http;
 
 constexpr int kHttpBacklog = 1024;
-constexpr uint32_t kHeaderBytes = 8 << 10;
 // An edit in the console sends an item's old and new values. Few bodies at once may be that large.
 constexpr uint32_t kBodyBytes = 4 << 20;
 constexpr uint32_t kSmallBodyBytes = 64 << 10;
@@ -65,10 +60,8 @@ struct HttpServer::Session : monitoring::HttpPort::Connection {
   Session(std::shared_ptr<Core> core_in, Socket socket_in)
       : monitoring::HttpPort::Connection(core_in->port),
         core(std::move(core_in)),
-        socket(std::move(socket_in)) {
-    parser.header_limit(kHeaderBytes);
-    parser.body_limit(kBodyBytes);
-  }
+        socket(std::move(socket_in)),
+        reader(monitoring::HttpReader::Options{.body_limit_bytes = kBodyBytes}) {}
   ~Session() override {
     if (large) --core->large_bodies;
   }
@@ -81,41 +74,29 @@ struct HttpServer::Session : monitoring::HttpPort::Connection {
   std::shared_ptr<Session> Self() { return std::static_pointer_cast<Session>(shared_from_this()); }
 
   void Read() {
-    socket.Read(asio::buffer(bytes.data() + filled, bytes.size() - filled),
-                [self = Self()](const asio::error_code& error, size_t got) {
-                  if (error) return self->Close();
-                  self->Take(got);
-                });
+    socket.Read(reader.Room(), [self = Self()](const asio::error_code& error, size_t got) {
+      if (error) return self->Close();
+      self->Take(got);
+    });
   }
 
   void Take(size_t got) {
-    filled += got;
-    boost::system::error_code error;
-    const size_t used = parser.put(boost::asio::const_buffer(bytes.data(), filled), error);
-    std::copy(bytes.begin() + used, bytes.begin() + filled, bytes.begin());
-    filled -= used;
-    if (parser.is_header_done() && !ForConsole()) return Serve();
-    if (error == http::error::body_limit) return Answer({413, "text/plain", "too large\n"});
-    if (parser.is_header_done() && !FindRoomForBody()) {
+    using Step = monitoring::HttpReader::Progress;
+    const Step step = reader.Take(got);
+    if (reader.has_head() && !ForConsole()) return Serve();
+    if (step == Step::kBodyTooLong) return Answer({413, "text/plain", "too large\n"});
+    if (reader.has_head() && !FindRoomForBody()) {
       return Answer({503, "text/plain", "too many large calls of the console\n"});
     }
-    if (!error && parser.is_done()) return ServeConsole();
-    if (!error && filled > 0 && !parser.eager()) {  // The body has come with the headers.
-      parser.eager(true);
-      return Take(0);
-    }
-    if (error == http::error::header_limit) return Answer({431, "text/plain", "too large\n"});
-    if (error && error != http::error::need_more) {
-      return Answer({400, "text/plain", "not an HTTP request\n"});
-    }
-    if (filled == bytes.size()) return Answer({431, "text/plain", "too large\n"});
+    if (step == Step::kComplete) return ServeConsole();
+    if (step == Step::kBodyWaits) return Take(0);
+    if (step == Step::kHeadTooLong) return Answer({431, "text/plain", "too large\n"});
+    if (step == Step::kMalformed) return Answer({400, "text/plain", "not an HTTP request\n"});
     Read();
   }
 
-  // A body in chunks has no announced length, so it becomes large while it arrives.
   bool FindRoomForBody() {
-    const uint64_t length = parser.content_length().value_or(parser.get().body().size());
-    if (large || length <= kSmallBodyBytes) return true;
+    if (large || reader.BodyBytes() <= kSmallBodyBytes) return true;
     if (core->large_bodies == kLargeBodiesLimit) return false;
     ++core->large_bodies;
     large = true;
@@ -123,24 +104,13 @@ struct HttpServer::Session : monitoring::HttpPort::Connection {
   }
 
   std::string Path() const {
-    const auto target = parser.get().target();
-    return std::string(target.substr(0, target.find('?')));
-  }
-
-  std::string Header(const char* name) const { return std::string(parser.get()[name]); }
-
-  gateway::Headers AllHeaders() const {
-    gateway::Headers headers;
-    for (const auto& field : parser.get()) {
-      headers.emplace_back(absl::AsciiStrToLower(std::string(field.name_string())),
-                           std::string(field.value()));
-    }
-    return headers;
+    const std::string target = reader.Target();
+    return target.substr(0, target.find('?'));
   }
 
   // True: the guard has refused the request, and it is answered.
   bool AnswerStranger() {
-    const char* why = core->guard ? core->guard(AllHeaders()) : nullptr;
+    const char* why = core->guard ? core->guard(reader.AllHeaders()) : nullptr;
     if (why != nullptr) Answer({403, "text/plain", absl::StrCat(why, "\n")});
     return why != nullptr;
   }
@@ -149,7 +119,7 @@ struct HttpServer::Session : monitoring::HttpPort::Connection {
   bool HasForeignHost() const {
     if (!core->port->on_loopback() || !core->own_addresses || !socket.exporter().empty())
       return false;
-    return !auth::PassesHostCheck({Path(), Header("Host"), Header("Accept-Encoding")},
+    return !auth::PassesHostCheck({Path(), reader.Header("Host"), reader.Header("Accept-Encoding")},
                                   *core->own_addresses);
   }
 
@@ -158,7 +128,7 @@ struct HttpServer::Session : monitoring::HttpPort::Connection {
   // takes no unsigned call under a foreign name.
   bool CameByProxy() const {
     return std::ranges::any_of(kProxyHeaders,
-                               [this](const char* name) { return !Header(name).empty(); });
+                               [this](const char* name) { return !reader.Header(name).empty(); });
   }
 
   void RefuseHost() { Answer({403, "text/plain", absl::StrCat(auth::kForeignHost, "\n")}); }
@@ -168,17 +138,16 @@ struct HttpServer::Session : monitoring::HttpPort::Connection {
   }
 
   void ServeConsole() {
-    auto& parsed = parser.get();
-    head = parsed.method() == http::verb::head;
+    head = reader.Method() == "HEAD";
     if (AnswerStranger()) return;
     if (HasForeignHost() && !CameByProxy()) return RefuseHost();
     if (core->console_calls >= core->limit / 2) {
       return Answer({503, "text/plain", "too many calls of the console\n"});
     }
-    gateway::HttpRequest request{.method = std::string(parsed.method_string()),
-                                 .target = std::string(parsed.target()),
-                                 .headers = AllHeaders(),
-                                 .body = std::move(parsed.body())};
+    gateway::HttpRequest request{.method = reader.Method(),
+                                 .target = reader.Target(),
+                                 .headers = reader.AllHeaders(),
+                                 .body = reader.TakeBody()};
     CloseAfter(kConsoleTimeout);
     SetPinned(true);
     ++core->console_calls;
@@ -194,10 +163,9 @@ struct HttpServer::Session : monitoring::HttpPort::Connection {
   }
 
   void Serve() {
-    const http::verb verb = parser.get().method();
-    head = verb == http::verb::head;
+    head = reader.Method() == "HEAD";
     if (AnswerStranger()) return;
-    if (verb != http::verb::get && !head) {
+    if (reader.Method() != "GET" && !head) {
       return Answer({405, "text/plain", "only GET is served\n"});
     }
     if (HasForeignHost()) return RefuseHost();
@@ -217,9 +185,7 @@ struct HttpServer::Session : monitoring::HttpPort::Connection {
 
   std::shared_ptr<Core> core;
   Socket socket;
-  http::request_parser<http::string_body> parser;
-  std::array<char, kHeaderBytes + 1024> bytes;
-  size_t filled = 0;
+  monitoring::HttpReader reader;
   bool head = false;
   bool large = false;  // It counts in `large_bodies`.
   std::string out;

@@ -1,5 +1,5 @@
 // A small HTTP server for operators: one request, one answer, connection closed. Only the console
-// gets more than GET of a path. Limits: connections at once, kHeaderBytes, kBodyBytes, kTimeout.
+// gets more than GET of a path. Limits: connections, kHeadLimitBytes, kBodyBytes, kTimeout.
 // Past the limit of connections the oldest is closed, so idle and slow ones cannot keep probes out.
 // Threads: the executor's.
 #pragma once

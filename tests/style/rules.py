@@ -61,7 +61,7 @@ ROOMS = {
     "node/io": dict(rooms=("node", "node/gateway", "client", "client/aws", "client/backup", "client/internal",
                            "client/internal/io", "client/internal/io/tls", "client/process", "partition", "pure",
                            "storage", "raft", "client/monitoring"),
-                    libraries=("absl", "protobuf", "asio", "beast", "spdlog", "prometheus", "posix")),
+                    libraries=("absl", "protobuf", "asio", "spdlog", "prometheus", "posix")),
     # A client inside the node: node/gateway/DESIGN.md says why.
     "node/gateway": dict(rooms=("client", "client/backup", "client/formats", "client/internal", "partition", "pure",
                                 "raft"),
