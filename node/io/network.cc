@@ -183,7 +183,8 @@ void TcpNetwork::Connect(const std::string& address,
         shared->connections, *std::move(socket), "", shared->options.preface,
         shared->options.frame_limit_bytes, false)));
   };
-  attempt->Start(*target);
+  // The caller may be a borrower, and the attempt's handlers take no lock.
+  shared_->executor->Post([attempt, to = *target] { attempt->Start(to); });
 }
 
 }  // namespace fastpath::node

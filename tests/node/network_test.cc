@@ -207,6 +207,21 @@ TEST_F(NetworkTest, NobodyThereIsAnError) {
   EXPECT_TRUE(absl::IsInvalidArgument(*result)) << *result;
 }
 
+TEST_F(NetworkTest, ABorrowerLeavesDiallingToTheExecutorsThread) {
+  asio::ip::tcp::acceptor other(executor_.context(),
+                                asio::ip::tcp::endpoint(asio::ip::address_v4::loopback(), 0));
+  other.non_blocking(true);
+  bool connected = false;
+  executor_.AllowBorrowing();
+  executor_.Borrow([&] {
+    network_.Connect(WithPort(address_, other.local_endpoint().port()),
+                     [&](auto made) { connected = made.ok(); });
+  });
+  asio::error_code error;
+  EXPECT_FALSE(other.accept(error).is_open());
+  EXPECT_TRUE(RunUntil(executor_, [&] { return connected; }));
+}
+
 TEST(HostPort, ClientsMayLeaveOutTheBrackets) {
   for (const char* address : {"::1:7400", "[::1]:7400"}) {
     EXPECT_TRUE(HasHostAndPort(address)) << address;
