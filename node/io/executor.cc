@@ -137,6 +137,7 @@ std::unique_lock<std::recursive_mutex> AsioExecutor::Hold() {
 
 void AsioExecutor::Borrow(absl::FunctionRef<void()> work) {
   if (!lends_ || waiting_ > 0) return;
+  process::PrepareThreadForCrash();
   const std::unique_lock held(logic_mutex_, std::try_to_lock);
   if (!held.owns_lock() || context_.stopped()) return;
   const BootClock::time_point begun = BootClock::now();

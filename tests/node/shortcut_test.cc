@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <csignal>
 #include <functional>
 #include <memory>
 #include <span>
@@ -161,6 +162,30 @@ TEST_F(ShortcutTest, OnlyAFewGetsBorrowTheLogicAndTheyPassNoOthers) {
   EXPECT_EQ(served_, 1u);
   RunBoth([this] { return heard_.size() == sent_.size(); });
   EXPECT_EQ(heard_, sent_);
+}
+
+TEST_F(ShortcutTest, ABorrowerHasAStackForTheRecordOfACrash) {
+  logic_.AllowBorrowing();
+  stack_t for_signals{};
+  std::thread([&] { logic_.Borrow([&] { sigaltstack(nullptr, &for_signals); }); }).join();
+  EXPECT_GT(for_signals.ss_size, 0u);
+}
+
+TEST_F(ShortcutTest, NobodyBorrowsBusyOrStoppedLogic) {
+  logic_.AllowBorrowing();
+  int borrowed = 0;
+  const auto borrow = [&] { std::thread([&] { logic_.Borrow([&] { ++borrowed; }); }).join(); };
+  borrow();
+  EXPECT_EQ(borrowed, 1);
+  logic_.Post(borrow);
+  logic_.Yield(borrow);
+  logic_.At(1, [&] {
+    borrow();
+    logic_.Yield([this] { logic_.Stop(); });
+  });
+  logic_.Run();
+  borrow();
+  EXPECT_EQ(borrowed, 1);
 }
 
 TEST_F(ShortcutTest, TwoThreadsKeepTheOrderAndMayCloseUnderLoad) {
