@@ -2,7 +2,7 @@
 // log, reads its identity (or creates or joins a cluster), starts its groups
 // and serves.
 //
-// Threads: the executor's only; there is no other thread, clock or file in it,
+// Threads: the executor's, or one that borrows it. It has no thread, clock or file of its own,
 // so a simulation runs many nodes in one thread. Ports outlive the node. It may
 // be destroyed at any time from outside its own callbacks, which is a crash: a
 // new node on the same disk and engine goes on from what was durable.
@@ -69,7 +69,7 @@ struct Ports {
   Random* secrets = nullptr;  // Unpredictable. Null: `random`, which will do in a simulation.
   storage::Volume* volume = nullptr;
   RegionAccess* regions = nullptr;         // Null: other regions are dialled over `client_network`.
-  std::function<Micros()> processor_time;  // Reads the executor thread's. May be null.
+  std::function<Micros()> processor_time;  // Reads the logic's, in a task or timer. May be null.
 };
 
 class Node {

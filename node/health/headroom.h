@@ -15,7 +15,7 @@ namespace fastpath::node {
 
 class Headroom {
  public:
-  // `processor_time` reads that of the calling thread. It may be null.
+  // `processor_time` reads that of the logic, and is right only in a task or timer. It may be null.
   Headroom(const Environment& environment, Shard* shard, std::function<Micros()> processor_time)
       : env_(environment), shard_(shard), processor_time_(std::move(processor_time)) {}
 

@@ -13,7 +13,7 @@ namespace fastpath::node {
 
 class Vitals {
  public:
-  // `processor_time` reads that of the calling thread. It may be null.
+  // `processor_time` reads that of the logic, and is right only in a task or timer. It may be null.
   Vitals(const Environment& environment, std::function<Micros()> processor_time)
       : env_(environment), processor_time_(std::move(processor_time)) {}
 

@@ -46,6 +46,7 @@ class AsioExecutor final : public Executor {
   void Stop();  // Any thread.
 
   // Each asio handler keeps this lock while it touches the logic or one of its connections.
+  // Tasks and timers have it already, and never run on a borrower's thread.
   [[nodiscard]] std::unique_lock<std::recursive_mutex> Hold();
   void AllowBorrowing() { lends_ = true; }  // Call it before any other thread uses the executor.
   // Runs short work on the calling thread, as if it were a task. It does nothing if the executor's

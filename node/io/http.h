@@ -1,7 +1,7 @@
 // A small HTTP server for operators: one request, one answer, connection closed. Only the console
 // gets more than GET of a path. Limits: connections, kHeadLimitBytes, kBodyBytes, kTimeout.
 // Past the limit of connections the oldest is closed, so idle and slow ones cannot keep probes out.
-// Threads: the executor's.
+// Threads: the executor's, without its lock. A handler that touches the logic must call Hold.
 #pragma once
 
 #include <functional>

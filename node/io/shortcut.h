@@ -2,7 +2,8 @@
 // (node/gateway/DESIGN.md "The own node"). The gateway connects by TCP like any client. Its
 // operations and their replies then bypass the socket.
 //
-// Threads: the node's executor, except for NewDialer. The network outlives its dialers' threads.
+// Threads: the node's executor, except for NewDialer. A dialer's thread may borrow that executor to
+// call `on_frames` with gets. The network outlives its dialers' threads.
 #pragma once
 
 #include <functional>

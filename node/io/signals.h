@@ -1,5 +1,5 @@
 // SIGTERM, SIGINT and SIGHUP as events. An ignored SIGHUP stays ignored, as under nohup.
-// Threads: the executor's.
+// Threads: the executor's, without its lock. A handler that touches the logic must call Hold.
 #pragma once
 
 #include <asio/signal_set.hpp>
