@@ -457,7 +457,8 @@ class Process {
     const auto keys = ClusterKeys();
     if (keys == nullptr) return;
     const Replica* meta = node_->shard().Find(raft::kMetaGroup);
-    const bool grows = meta != nullptr && meta->serving() && meta->machine()->placement().grows;
+    const bool grows =
+        meta != nullptr && meta->machine() != nullptr && meta->machine()->placement().grows;
     const KeysInUse now{backup_storage_->master_keys, tls_.in_use(), keys->required(), grows};
     if (std::exchange(shared_, now) != now)
       node_->SetSharedSettings(SharedSettingsOf(config_, now));
