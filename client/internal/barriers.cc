@@ -10,6 +10,7 @@
 #include "client/internal/core.h"
 #include "client/internal/op.h"
 #include "partition/model/codec.h"
+#include "partition/model/key_range.h"
 #include "partition/model/key_schema.h"
 #include "partition/requests/aside_hashes.h"
 #include "partition/requests/barrier_index.h"
@@ -66,13 +67,66 @@ const std::string& OnlySortKeyOf(const api::SortCondition& sort) {
   return point ? sort.between().low() : sort.equal();
 }
 
-// The result has no keys unless the read goes to an index, and can reach any partition of the
-// table.
-api::BarrierRequest BarrierOfIndex(const api::Request& read, const api::Table* known) {
+bool EncodedKeyBeginsWith(const std::string& key, const std::string& prefix) {
+  const absl::StatusOr<model::Value> whole = model::DecodeValue(key);
+  const absl::StatusOr<model::Value> part = model::DecodeValue(prefix);
+  const auto both = [&](model::Type type) { return whole->is(type) && part->is(type); };
+  return whole.ok() && part.ok() && (both(model::Type::kString) || both(model::Type::kBinary)) &&
+         whole->text().starts_with(part->text());
+}
+
+// The sort keys that name the range of a query (partition/requests/barrier_range.h). `after` is the
+// sort key of its start key, or empty.
+std::vector<std::string> BarrierBoundsOf(const api::QueryRequest& query, const std::string& after) {
+  const api::SortCondition& sort = query.sort();
+  std::vector<std::string> bounds = {sort.greater_or_equal(), sort.less_or_equal()};
+  if (sort.has_between()) bounds = {sort.between().low(), sort.between().high()};
+  if (sort.has_begins_with()) bounds = {sort.begins_with(), sort.begins_with()};
+  if (sort.has_greater()) bounds = {sort.greater(), std::string(), sort.greater()};
+  if (sort.has_less()) bounds = {std::string(), sort.less(), sort.less()};
+  if (after.empty() || (sort.has_begins_with() && !EncodedKeyBeginsWith(after, sort.begins_with())))
+    return bounds;
+  bounds[query.reverse() ? 1 : 0] = after;
+  if (!query.has_index()) bounds.push_back(after);  // Items of an index may share a sort key.
+  return bounds;
+}
+
+void AddSortTermsOfIndex(const api::QueryRequest& query, const api::Index& index,
+                         api::BarrierRequest& barrier) {
+  const api::SortCondition& sort = query.sort();
+  if (index.sort_key().name().empty() || sort.preceding_size() > index.more_sort_keys_size())
+    return;
+  std::string name = index.sort_key().name();
+  for (int i = 0; i < sort.preceding_size(); ++i) {
+    requests::AddAsideTerm(barrier, name, sort.preceding(i));
+    name = index.more_sort_keys(i).name();
+  }
+  requests::AddAsideTerm(barrier, name, OnlySortKeyOf(sort));
+  if (!OnlySortKeyOf(sort).empty()) return;
+  std::string after;
+  if (query.has_start_after() && index.more_sort_keys().empty())
+    after = query.index().start_after().sort();
+  barrier.add_keys();
+  for (const std::string& bound : BarrierBoundsOf(query, after))
+    barrier.add_keys()->set_sort(bound);
+}
+
+void AddTermsOfTableScan(const api::ScanRequest& scan, api::BarrierRequest& barrier) {
+  const auto segment = model::HashesOfSegment(scan.segment(), scan.total_segments());
+  const absl::StatusOr<uint64_t> first = model::FirstHashOfScan(scan);
+  if (!segment.ok() || !first.ok() || (*first == 0 && segment->last == UINT64_MAX)) return;
+  requests::AddAsideTerm(barrier, "", absl::StrCat(*first));
+  barrier.add_keys()->set_sort(absl::StrCat(segment->last));
+}
+
+// The result has no keys unless the read goes to a known index, or scans a part of the table.
+api::BarrierRequest BarrierWithTerms(const api::Request& read, std::string_view table,
+                                     const api::Table* known) {
   api::BarrierRequest barrier;
+  barrier.set_table(std::string(table));
+  if (read.has_scan() && !read.scan().has_index()) AddTermsOfTableScan(read.scan(), barrier);
   const api::Index* index = IndexOfFreshRead(read, known);
-  if (index == nullptr || IndexSharesPartition(read, known)) return barrier;
-  barrier.set_table(known->name());
+  if (index == nullptr) return barrier;
   const api::QueryRequest& query = QueryOfRead(read);  // A scan's is empty.
   std::vector<std::string> values = {query.partition()};
   if (!index->more_partition_keys().empty()) {
@@ -82,13 +136,11 @@ api::BarrierRequest BarrierOfIndex(const api::Request& read, const api::Table* k
     values.resize(static_cast<size_t>(index->more_partition_keys_size()) + 1);
   }
   auto next = values.begin();
-  requests::AddAsideTerm(barrier, index->partition_key().name(), *next);
+  const api::KeyAttribute& first = index->local() ? known->partition_key() : index->partition_key();
+  requests::AddAsideTerm(barrier, first.name(), *next);
   for (const api::KeyAttribute& key : index->more_partition_keys())
     requests::AddAsideTerm(barrier, key.name(), *++next);
-  if (index->sort_key().name().empty()) return barrier;
-  requests::AddAsideTerm(
-      barrier, index->sort_key().name(),
-      index->more_sort_keys().empty() ? OnlySortKeyOf(query.sort()) : std::string());
+  AddSortTermsOfIndex(query, *index, barrier);
   return barrier;
 }
 
@@ -98,10 +150,10 @@ bool MayReadAside(const api::Request& request, std::string_view table, const Rou
   if (barrier.aside().empty() && !barrier.only_keys()) return false;
   const api::Table* known = routing.Table(table);
   if (known != nullptr && known->space() != barrier.space()) known = nullptr;
-  const auto terms = requests::AsideTermsOf(BarrierOfIndex(request, known));
-  if (!terms.empty()) return !PassHasHash(barrier, requests::AsideClearance(terms));
-  // The pass is a clearance, and the index has been replaced since.
-  if (PassHasHash(barrier, requests::kAsideOnlyIndex)) return true;
+  if (PassHasHash(barrier, requests::kAsideOnlyIndex)) {
+    const api::BarrierRequest terms = BarrierWithTerms(request, table, known);
+    return terms.keys().empty() || !PassHasHash(barrier, requests::AsideClearance(terms));
+  }
   const auto aside = [&](const std::string& partition, const std::string& sort) {
     const absl::StatusOr<uint64_t> hash = HashOfEncoded(partition);
     if (!hash.ok() || !requests::NamesAside(barrier.aside(), *hash, std::nullopt)) return false;
@@ -122,30 +174,6 @@ bool MayReadAside(const api::Request& request, std::string_view table, const Rou
   });
 }
 
-bool EncodedKeyBeginsWith(const std::string& key, const std::string& prefix) {
-  const absl::StatusOr<model::Value> whole = model::DecodeValue(key);
-  const absl::StatusOr<model::Value> part = model::DecodeValue(prefix);
-  const auto both = [&](model::Type type) { return whole->is(type) && part->is(type); };
-  return whole.ok() && part.ok() && (both(model::Type::kString) || both(model::Type::kBinary)) &&
-         whole->text().starts_with(part->text());
-}
-
-// The sort keys that name the range of a table's query (partition/requests/barrier_range.h).
-std::vector<std::string> BarrierBoundsOf(const api::QueryRequest& query) {
-  const api::SortCondition& sort = query.sort();
-  std::vector<std::string> bounds = {sort.greater_or_equal(), sort.less_or_equal()};
-  if (sort.has_between()) bounds = {sort.between().low(), sort.between().high()};
-  if (sort.has_begins_with()) bounds = {sort.begins_with(), sort.begins_with()};
-  if (sort.has_greater()) bounds = {sort.greater(), std::string(), sort.greater()};
-  if (sort.has_less()) bounds = {std::string(), sort.less(), sort.less()};
-  const std::string& after = query.start_after().sort();
-  if (after.empty() || (sort.has_begins_with() && !EncodedKeyBeginsWith(after, sort.begins_with())))
-    return bounds;
-  bounds[query.reverse() ? 1 : 0] = after;
-  bounds.push_back(after);
-  return bounds;
-}
-
 bool QueriesSortRange(const api::QueryRequest& query) {
   return !query.has_index() && OnlySortKeyOf(query.sort()).empty() &&
          (query.has_sort() || !query.start_after().sort().empty());
@@ -162,7 +190,8 @@ bool DaemonJudgesRead(const api::Request& read, std::string_view table, const Ro
                       const api::BarrierResult& barrier) {
   return DaemonJudgesRange(read, barrier) ||
          (PassHasHash(barrier, requests::kAsideJudgesIndexes) &&
-          !BarrierOfIndex(read, routing.Table(table)).keys().empty());
+          MayReadAside(read, table, routing, barrier) &&
+          !BarrierWithTerms(read, table, routing.Table(table)).keys().empty());
 }
 
 // The result has no keys if the read can reach any item. `known` may be null.
@@ -180,13 +209,19 @@ api::BarrierRequest BarrierWithKeys(const api::Request& read, std::string_view t
   std::vector<std::string> sorts(1);
   if (!query.has_index()) sorts[0] = OnlySortKeyOf(query.sort());
   barrier.set_whole_partitions(sorts[0].empty());
-  if (QueriesSortRange(query)) sorts = BarrierBoundsOf(query);
+  if (QueriesSortRange(query)) sorts = BarrierBoundsOf(query, query.start_after().sort());
   for (const std::string& sort : sorts) {
     api::Key& key = *barrier.add_keys();
     key.set_partition(query.partition());
     key.set_sort(sort);
   }
   return barrier;
+}
+
+// The caller may have the right to one partition only, and an older daemon takes terms for keys.
+bool LeavesTermsUnjudged(const api::Reply& reply) {
+  return reply.code() == api::ACCESS_DENIED ||
+         (reply.barrier().only_keys() && !PassHasHash(reply.barrier(), requests::kAsideOnlyIndex));
 }
 
 bool InvitesKeys(const std::shared_ptr<const api::Reply>& failure) {
@@ -237,7 +272,7 @@ bool Core::PassBarriers(Op& op, Micros now) {
       if (!by_key || !AwaitKeyedBarrier(op, table)) AwaitBarrier(op, barriers);
       waits = true;
     } else if (!has_own && DaemonJudgesRead(op.request, table, routing_, *pass) &&
-               AwaitKeyedBarrier(op, table)) {
+               AwaitKeyedBarrier(op, table, /*prefer_terms=*/true)) {
       waits = true;
     } else if (MayReadAside(op.request, table, routing_, *pass)) {
       op.request.clear_passed();
@@ -334,24 +369,34 @@ void Core::OnBarrier(const std::string& table, uint64_t serial, bool vetted, api
   }
 }
 
-bool Core::AwaitKeyedBarrier(Op& op, std::string_view table) {
+bool Core::AwaitKeyedBarrier(Op& op, std::string_view table, bool prefer_terms) {
   api::Request request;
   *request.mutable_barrier() = BarrierWithKeys(op.request, table, routing_.Table(table));
   const auto shared = barriers_.find(table);
   const bool copying = shared != barriers_.end() && shared->second.failure != nullptr &&
                        shared->second.failure->not_fresh().reason() == api::NotFresh::COPY;
-  const bool by_index = request.barrier().keys().empty() && !copying;
-  if (by_index) *request.mutable_barrier() = BarrierOfIndex(op.request, routing_.Table(table));
+  api::BarrierRequest terms = BarrierWithTerms(op.request, table, routing_.Table(table));
+  const bool has_terms = !terms.keys().empty();
+  const bool by_terms = has_terms && !copying && (prefer_terms || request.barrier().keys().empty());
+  const bool terms_next = has_terms && !by_terms && !prefer_terms;
+  if (by_terms) *request.mutable_barrier() = std::move(terms);
   if (request.barrier().keys().empty()) return false;
   op.state = Op::State::kBarrier;
   op.link = nullptr;
   SetWake(op, op.fresh_until);
   if (!op.keyed.try_emplace(std::string(table)).second) return true;
   if (op.request.has_caller()) *request.mutable_caller() = op.request.caller();
-  Done done = [this, id = op.id, by_index, name = std::string(table)](Answer&& answer) {
-    // The read itself may need only the right to one partition.
-    if (by_index && answer.reply.code() == api::ACCESS_DENIED) answer.reply = SetAsideReply(name);
-    if (!stopped_) OnKeyedBarrier(id, name, std::move(answer.reply));
+  Done done = [this, id = op.id, by_terms, terms_next, name = std::string(table)](Answer&& answer) {
+    if (stopped_) return;
+    if (by_terms && LeavesTermsUnjudged(answer.reply)) answer.reply = SetAsideReply(name);
+    // The partition has a row that is set aside, but the range of its index may have none.
+    Op* const read = Find(id);
+    if (terms_next && answer.reply.not_fresh().reason() == api::NotFresh::SET_ASIDE &&
+        read != nullptr && read->state == Op::State::kBarrier) {
+      read->keyed.erase(name);
+      if (AwaitKeyedBarrier(*read, name, /*prefer_terms=*/true)) return;
+    }
+    OnKeyedBarrier(id, name, std::move(answer.reply));
   };
   Try(AddOwn(next_id_++, std::move(request), Target::Key(), kBarrierTimeout_us, std::move(done))
           .id);

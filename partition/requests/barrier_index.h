@@ -1,12 +1,16 @@
-// The form in which a barrier names a read of an index. It has `whole_partitions`, and keys whose
-// partition is empty. Their sort keys are terms that every item of the answer fulfils:
+// The form in which a barrier names a read of an index, or a part of a table's scan. It has
+// `whole_partitions`, and keys whose partition is empty. Their sort keys are terms that every item
+// of the answer fulfils:
 //
-//   index read := (name value)+
+//   index read := (name value)+ ("" range)?
+//   scan       := "" first last
 //
-// `name` is that of an attribute. `value` is encoded, or empty if any value will do.
+// `name` is that of an attribute. `value` is encoded, or empty if any value will do. `range` is as
+// in barrier_range.h, and limits the last attribute. A scan reads the partitions with the hashes
+// from `first` to `last`, which are decimal.
 //
-// A relay treats the barrier as a range (barrier_range.h), and demands the right to the whole
-// table. If no row that is set aside can fulfil the terms, the pass has their AsideClearance.
+// A relay treats the barrier as a range, and demands the right to the whole table. If no row that
+// is set aside can fulfil the terms, the pass has the barrier's AsideClearance.
 //
 // Never-change: the pair's notes have these hashes. Thread-safe: no state.
 #pragma once
@@ -42,12 +46,16 @@ inline void AddAsideTerm(api::BarrierRequest& barrier, const std::string& name,
   barrier.add_keys()->set_sort(value);
 }
 
-// The result is empty if the barrier has another form.
+inline bool NamesTerms(const api::BarrierRequest& barrier) {
+  return NamesRange(barrier) && barrier.keys(0).partition().empty();
+}
+
+// Returns the pairs of name and value. Requires NamesTerms.
 inline std::vector<AsideTerm> AsideTermsOf(const api::BarrierRequest& barrier) {
   std::vector<AsideTerm> terms;
-  if (!NamesRange(barrier) || !barrier.keys(0).partition().empty()) return terms;
   for (int i = 0; i + 1 < barrier.keys_size(); i += 2) {
     const std::string& name = barrier.keys(i).sort();
+    if (name.empty()) break;
     const std::string& value = barrier.keys(i + 1).sort();
     std::string part;
     if (!value.empty() && !model::AppendEncodedKeyPart(part, value).ok()) part.clear();
@@ -56,9 +64,9 @@ inline std::vector<AsideTerm> AsideTermsOf(const api::BarrierRequest& barrier) {
   return terms;
 }
 
-inline uint64_t AsideClearance(const std::vector<AsideTerm>& terms) {
+inline uint64_t AsideClearance(const api::BarrierRequest& barrier) {
   uint64_t hash = kAsideJudgesIndexes;
-  for (const AsideTerm& term : terms) hash = AsideItem(hash, term.has);
+  for (const api::Key& key : barrier.keys()) hash = model::XxHash64(key.sort(), hash);
   return hash;
 }
 

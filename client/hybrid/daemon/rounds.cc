@@ -160,7 +160,7 @@ void Rounds::Fill(const std::string& table, Ask ask, const api::RelayResult::Key
   ask.only = {keyed.number()};
   ask.keys = {ReachesOf(keyed.request())};
   if (requests::NamesRange(keyed.request())) ask.form = AskForm::kRange;
-  if (!requests::AsideTermsOf(keyed.request()).empty()) {
+  if (requests::NamesTerms(keyed.request())) {
     ask.form = AskForm::kIndex;  // Nothing is filled, so it does not pass during a copy.
     std::lock_guard lock(mutex_);
     return AddAskLocked(table, ask);
@@ -381,17 +381,17 @@ void Rounds::JudgeIndexes(const std::stop_token& stop) {
 
 void Rounds::JudgeIndex(const IndexAsk& asked, const std::stop_token& stop) {
   const auto& [table, mappings, ask, space] = asked;
+  const ReadReach& read = ask.keys.front().front();
   absl::Status status;
   for (const std::string& mapping : *mappings) {
-    if (Clock::now() - ask.came >= kAskPatience) break;
+    if (read.terms.empty() || Clock::now() - ask.came >= kAskPatience) break;
     status.Update(projector_.ReadItemsSetAside(table, mapping, ask.round, stop));
   }
-  const ReadReach& read = ask.keys.front().front();
   if (!projector_.MeetsSetAside(*mappings, read)) {
     api::RelayRequest answer;
     answer.mutable_pass()->set_space(space);
     answer.mutable_pass()->add_aside(requests::kAsideOnlyIndex);
-    answer.mutable_pass()->add_aside(requests::AsideClearance(read.terms));
+    answer.mutable_pass()->add_aside(read.clearance);
     return Answer(table, ask, std::move(answer));
   }
   if (absl::IsAborted(status)) {

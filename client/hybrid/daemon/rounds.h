@@ -59,7 +59,7 @@ class Rounds {
   };
   // Asks can share an answer if they agree in the table, in having keys, in `form` and in `filled`.
   using Asks = std::map<std::tuple<std::string, bool, AskForm, std::vector<uint64_t>>, Ask>;
-  // A barrier that names a read of an index, and has its commits.
+  // A barrier that names a read of an index or a part of a scan, and has its commits.
   struct IndexAsk {
     std::string table;
     MappingNames mappings;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <set>
+#include <string_view>
 
 #include "partition/requests/aside_hashes.h"
 #include "partition/requests/fresh.h"
@@ -9,13 +10,58 @@
 namespace fastpath::hybrid {
 namespace {
 
-std::set<uint64_t> CountedHashesOf(const KeyHashes& row) {
-  std::set<uint64_t> hashes;
-  if (row.item.empty()) hashes.insert(row.values.begin(), row.values.end());
-  return hashes;
+constexpr size_t kValuePlaceLimitBytes = 64;
+constexpr size_t kValuePlaceHeadBytes = 10;
+
+std::vector<uint64_t> CountedHashesOf(const KeyHashes& row) {
+  if (!row.item.empty()) return {};
+  const std::set<uint64_t> hashes(row.values.begin(), row.values.end());
+  return std::vector<uint64_t>(hashes.begin(), hashes.end());
+}
+
+std::string ValuePlaceTag(uint64_t attribute) {
+  std::string tag;
+  for (int shift = 0; shift < 64; shift += 8) tag.push_back(static_cast<char>(attribute >> shift));
+  return tag;
+}
+
+// An attribute without a place counts in every range.
+bool HasValuePlaceIn(std::string_view places, uint64_t attribute, const SortPlaces& range) {
+  const std::string tag = ValuePlaceTag(attribute);
+  bool found = false;
+  while (places.size() >= kValuePlaceHeadBytes) {
+    const bool own = places.starts_with(tag);
+    const bool cut = places[tag.size()] != 0;
+    const std::string_view place =
+        places.substr(kValuePlaceHeadBytes, static_cast<uint8_t>(places[tag.size() + 1]));
+    places.remove_prefix(kValuePlaceHeadBytes + place.size());
+    if (!own) continue;
+    found = true;
+    const bool begun = place >= range.begin || (cut && range.begin.starts_with(place));
+    if (begun && (!range.end || place < *range.end)) return true;
+  }
+  return !found;
+}
+
+bool RowMayFulfilTerms(const std::vector<uint64_t>& hashes, std::string_view places,
+                       const ReadReach& read) {
+  const auto has = [&](uint64_t hash) { return std::ranges::binary_search(hashes, hash); };
+  for (const requests::AsideTerm& term : read.terms) {
+    if (has(term.knows) && !has(term.has)) return false;
+  }
+  const uint64_t last = read.terms.back().knows;
+  return !has(last) || HasValuePlaceIn(places, last, read.range);
 }
 
 }  // namespace
+
+void AddValuePlace(uint64_t attribute, const std::optional<std::string>& place, KeyHashes& row) {
+  const std::string kept = place.value_or("").substr(0, kValuePlaceLimitBytes);
+  row.value_places += ValuePlaceTag(attribute);
+  row.value_places.push_back(place == kept ? '\0' : '\1');
+  row.value_places.push_back(static_cast<char>(kept.size()));
+  row.value_places += kept;
+}
 
 void AsideKeys::Add(const std::string& mapping, const KeyHashes& row) {
   Partition& rows = rows_[mapping][row.partition];
@@ -23,6 +69,7 @@ void AsideKeys::Add(const std::string& mapping, const KeyHashes& row) {
   ++rows.places[row.place];
   Attributes& attributes = attributes_[mapping];
   ++attributes.rows;
+  ++attributes.alike[std::make_pair(CountedHashesOf(row), row.value_places)];
   for (const uint64_t hash : CountedHashesOf(row)) ++attributes.with[hash];
 }
 
@@ -37,6 +84,8 @@ void AsideKeys::Remove(const std::string& mapping, const KeyHashes& row) {
   for (const uint64_t hash : CountedHashesOf(row)) {
     if (--attributes.with.at(hash) == 0) attributes.with.erase(hash);
   }
+  const auto values = std::make_pair(CountedHashesOf(row), row.value_places);
+  if (--attributes.alike.at(values) == 0) attributes.alike.erase(values);
   if (--attributes.rows == 0) attributes_.erase(mapping);
 }
 
@@ -65,19 +114,28 @@ std::optional<std::vector<uint64_t>> AsideKeys::Hashes(
   return std::vector(hashes.begin(), hashes.end());
 }
 
-bool AsideKeys::MayFulfil(const std::string& mapping, const requests::AsideTerm& term) const {
-  const auto& [rows, with] = attributes_.at(mapping);
-  const auto knowing = with.find(term.knows);
-  return knowing == with.end() || knowing->second < rows || with.contains(term.has);
+bool AsideKeys::MeetsIndex(const std::string& mapping, const ReadReach& read) const {
+  const auto& [rows, with, alike] = attributes_.at(mapping);
+  // Most reads have a value that no row has, and need no walk over the rows.
+  for (const requests::AsideTerm& term : read.terms) {
+    const auto knowing = with.find(term.knows);
+    if (knowing != with.end() && knowing->second == rows && !with.contains(term.has)) return false;
+  }
+  return std::ranges::any_of(alike, [&](const auto& each) {
+    return RowMayFulfilTerms(each.first.first, each.first.second, read);
+  });
 }
 
 bool AsideKeys::Meets(const std::vector<std::string>& mappings, const ReadReach& read) const {
   return std::ranges::any_of(mappings, [&](const std::string& mapping) {
     const auto found = rows_.find(mapping);
     if (found == rows_.end()) return false;
-    const auto may = [&](const requests::AsideTerm& term) { return MayFulfil(mapping, term); };
-    if (!read.terms.empty()) return std::ranges::all_of(read.terms, may);
-    if (!read.partition || found->second.contains(std::nullopt)) return true;
+    if (!read.terms.empty()) return MeetsIndex(mapping, read);
+    if (found->second.contains(std::nullopt)) return true;
+    if (!read.partition) {
+      const auto first = found->second.lower_bound(read.scanned.first);
+      return first != found->second.end() && first->first <= read.scanned.last;
+    }
     const auto rows = found->second.find(read.partition);
     if (rows == found->second.end()) return false;
     const auto& [sorts, places] = rows->second;

@@ -1,5 +1,12 @@
 // The keys of the rows that are set aside, for the question which fresh reads could miss one.
 //
+// KeyHashes::value_places has this form, which is never-change:
+//
+//   value places := (attribute:8 cut:u8 size:u8 bytes)*
+//
+// `attribute` is the AsideKnows hash, lowest byte first. With `cut`, the value's place only begins
+// with the bytes.
+//
 // Pure. One owner at a time. Memory: a few entries for each row, and for each of its attributes.
 #pragma once
 
@@ -8,10 +15,12 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
 #include "client/hybrid/state/records.h"
+#include "partition/model/key_range.h"
 #include "partition/requests/barrier_index.h"
 
 namespace fastpath::hybrid {
@@ -26,9 +35,15 @@ struct SortPlaces {
 struct ReadReach {
   std::optional<uint64_t> partition = {};
   std::optional<uint64_t> sort = {};
-  SortPlaces range = {};                        // It counts only without `sort`.
-  std::vector<requests::AsideTerm> terms = {};  // A read of an index has only these.
+  SortPlaces range = {};  // It counts only without `sort`.
+  // A read of an index has these instead of a partition. Then `range` limits the last of them.
+  std::vector<requests::AsideTerm> terms = {};
+  model::HashRange scanned = {};  // It counts only without a partition and without terms.
+  uint64_t clearance = 0;         // A barrier with terms gets this hash in its pass.
 };
+
+// Adds the place of an attribute's value. Without a place, the value counts in every range.
+void AddValuePlace(uint64_t attribute, const std::optional<std::string>& place, KeyHashes& row);
 
 class AsideKeys {
  public:
@@ -47,7 +62,7 @@ class AsideKeys {
     std::map<Hash, size_t> sorts;
     std::map<std::optional<std::string>, size_t> places;
   };
-  bool MayFulfil(const std::string& mapping, const requests::AsideTerm& term) const;
+  bool MeetsIndex(const std::string& mapping, const ReadReach& read) const;
 
   // By mapping and partition. No map in it is empty.
   std::map<std::string, std::map<Hash, Partition>> rows_;
@@ -56,6 +71,8 @@ class AsideKeys {
   struct Attributes {
     size_t rows = 0;
     absl::flat_hash_map<uint64_t, size_t> with;
+    // The numbers of rows by all their sorted hashes, and their value places.
+    std::map<std::pair<std::vector<uint64_t>, std::string>, size_t> alike;
   };
   std::map<std::string, Attributes> attributes_;  // It has the same mappings as `rows_`.
 };

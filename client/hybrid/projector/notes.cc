@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <utility>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/mapping/sort_place.h"
 #include "client/hybrid/postgres/texts.h"
@@ -31,7 +32,8 @@ bool HasTypeOfKey(const client::Value& value) {
 
 void AddHashesOfValue(std::string_view name, const client::Value& value, KeyHashes& row) {
   row.values.push_back(requests::AsideHas(name, ""));
-  if (!HasTypeOfKey(value)) return;
+  if (!HasTypeOfKey(value)) return AddValuePlace(requests::AsideKnows(name), std::nullopt, row);
+  AddValuePlace(requests::AsideKnows(name), SortPlaceOf(value), row);
   std::string part;
   model::AppendKeyPart(part, value);
   row.values.push_back(requests::AsideHas(name, part));
@@ -45,11 +47,13 @@ void AddToldValues(const std::vector<client::Item::Change>& told, KeyHashes& row
   }
 }
 
-// A note without both lists knows no attribute.
+// A note that lacks one of these fields knows no attribute.
 void ReadNotedValues(const client::Item& note, KeyHashes& row) {
   const client::Result<std::vector<uint64_t>> values = note.Get<std::vector<uint64_t>>("values");
   const client::Value* const item = note.Find("item");
   if (!values.ok() || item == nullptr || !item->is(model::Type::kList)) return;
+  if (note.Find("value_places") == nullptr) return;
+  row.value_places = TextAt(note, "value_places");
   row.values = *values;
   row.item = item->list();
 }
@@ -81,17 +85,17 @@ std::optional<uint64_t> HashOfAskedValue(const std::string& encoded) {
   return value ? std::optional(HashOfKeyValue(*value)) : std::nullopt;
 }
 
-// Requires NamesRange. A zero byte after a place gives the next one.
-SortPlaces AskedSortPlaces(const api::BarrierRequest& request) {
+// The range begins with the key `from`. A zero byte after a place gives the next one.
+SortPlaces AskedSortPlaces(const api::BarrierRequest& request, int from) {
   const auto excluded = [&](int bound) {
-    return std::any_of(request.keys().begin() + 2, request.keys().end(), [&](const api::Key& key) {
-      return key.sort() == request.keys(bound).sort();
-    });
+    return std::any_of(
+        request.keys().begin() + from + 2, request.keys().end(),
+        [&](const api::Key& key) { return key.sort() == request.keys(from + bound).sort(); });
   };
   SortPlaces range;
-  const std::optional<client::Value> low = AskedKeyValue(request.keys(0).sort());
+  const std::optional<client::Value> low = AskedKeyValue(request.keys(from).sort());
   if (low) range.begin = SortPlaceOf(*low);
-  if (const std::optional<client::Value> high = AskedKeyValue(request.keys(1).sort())) {
+  if (const std::optional<client::Value> high = AskedKeyValue(request.keys(from + 1).sort())) {
     std::string end = SortPlaceOf(*high);
     if (range.begin.starts_with(end)) {
       end.resize(kSortPlaceLimitBytes + 1, '\xff');
@@ -102,6 +106,22 @@ SortPlaces AskedSortPlaces(const api::BarrierRequest& request) {
   }
   if (low && excluded(0)) range.begin.push_back('\0');
   return range;
+}
+
+// Requires NamesTerms. Malformed bounds exclude nothing.
+ReadReach ReachOfAskedTerms(const api::BarrierRequest& request) {
+  ReadReach read;
+  read.terms = requests::AsideTermsOf(request);
+  read.clearance = requests::AsideClearance(request);
+  const int bounds = 2 * static_cast<int>(read.terms.size()) + 1;
+  if (request.keys_size() < bounds + 2) return read;
+  if (!read.terms.empty()) {
+    read.range = AskedSortPlaces(request, bounds);
+  } else if (!absl::SimpleAtoi(request.keys(bounds).sort(), &read.scanned.first) ||
+             !absl::SimpleAtoi(request.keys(bounds + 1).sort(), &read.scanned.last)) {
+    read.scanned = model::HashRange();
+  }
+  return read;
 }
 
 }  // namespace
@@ -156,11 +176,10 @@ KeyHashes WithOlderItem(KeyHashes row, const api::Table& table,
 }
 
 std::vector<ReadReach> ReachesOf(const api::BarrierRequest& request) {
-  if (auto terms = requests::AsideTermsOf(request); !terms.empty())
-    return {ReadReach{.terms = std::move(terms)}};
+  if (requests::NamesTerms(request)) return {ReachOfAskedTerms(request)};
   if (requests::NamesRange(request)) {
     return {ReadReach{HashOfAskedValue(request.keys(0).partition()), std::nullopt,
-                      AskedSortPlaces(request)}};
+                      AskedSortPlaces(request, 0)}};
   }
   std::vector<ReadReach> reaches;
   for (const api::Key& key : request.keys()) {

@@ -481,6 +481,7 @@ client::Operation<client::WriteAnswer> Records::SetAside(const Aside& aside) {
   for (const uint64_t hash : aside.key.values) hashes.push_back(Literal(hash).value());
   item.Set("values", Value::List(std::move(hashes)));
   item.Set("item", Value::List(aside.key.item));
+  item.Set("value_places", Value::Binary(aside.key.value_places));
   return client_->Put(kPairTable, item, AttrNotExists(kKey) || Attr("position") <= position);
 }
 

@@ -14,7 +14,7 @@
 //                           retired: L of S, seeded: L of S, doubts_drafts: BOOL, secrets: L of S,
 //                           gap_first: N, gap_end: N, gap_snapshot: S, truncated_until: B}
 //   PAIR/aside/NAME/ROW    {mapping: S, row: S, position: B, reason: S, partition: N, sort: N,
-//                           place: B, values: L of N, item: L}
+//                           place: B, values: L of N, item: L, value_places: B}
 //   PAIR/status            bulletin.h
 //   PAIR/verify/NAME       verify/round.h
 //   PAIR/definition        state/definition.h
@@ -150,6 +150,8 @@ struct KeyHashes {
   std::vector<uint64_t> values = {};
   // The values of the key, if it is valid. The table may then have an older version of the row.
   std::vector<client::Value> item = {};
+  // The places of the attributes' values, for ranges of indexes (projector/aside_keys.h).
+  std::string value_places = {};
 };
 
 // A row that Fastpath does not take.

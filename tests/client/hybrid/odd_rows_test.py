@@ -149,6 +149,47 @@ class UnfitKeys(Case):
         self.sql("UPDATE @ SET score = 0 WHERE tag = 'old'; DELETE FROM @ WHERE tag = ''")
         assert_counts("city", kyiv=0, lima=1, town1=None)
 
+    def test_a_range_of_an_index_fails_only_if_it_has_the_row_or_its_item(self):
+        def check(condition, count, **options):
+            for index, keys in (("global", Key("status").eq("open")), ("local", Key("person").eq("2"))):
+                def read():
+                    return self.table.query(IndexName=index, KeyConditionExpression=keys & condition, ConsistentRead=True, **options)
+                if options and index == "local":
+                    del options["ExclusiveStartKey"]["status"]
+                if count is None:
+                    self.assert_refused(read)
+                else:
+                    self.assertEqual(fresh_reads.answer(read)["Count"], count)
+        self.world.fastpath.fastpath("table", "create", "dated", "--partition-key", "person:S", "--sort-key", "tag:S",
+                                     "--global-index", "global=status:S,day:S", "--local-index", "local=day:S")
+        self.init("dated", "person text, tag text, status text, day text, score numeric, PRIMARY KEY (person, tag)",
+                  "(2, 'a', 'open', 'b'), (2, 'moved', 'open', 'd'), (2, 'z', 'open', 'z'), (2, '', 'open', repeat('m', 70))")
+        self.assertTrue(self.get(person="2", tag="moved"))
+        self.sql("UPDATE @ SET day = 'f', score = 'NaN' WHERE tag = 'moved'")
+        day = Key("day")
+        for others in ("3, 3", "4, 200"):
+            with self.daemon_down():
+                self.sql(f"INSERT INTO @ SELECT n, '', 'done', 'b' FROM generate_series({others}) n")
+            for condition, count in ((day.lt("d"), 1), (day.lte("d"), None), (day.begins_with("e"), 0), (day.between("e", "f"), None),
+                                     (day.eq("b"), 1), (day.gt("m" * 69), None), (day.gte("n"), 1)):
+                check(condition, count)
+            for after, count in (("f", None), ("g", 0)):
+                check(day.lt("h"), count, ExclusiveStartKey={"person": "2", "tag": "a", "status": "open", "day": after})
+
+    def test_a_scan_fails_only_in_the_segment_of_the_row(self):
+        def scan(segment):
+            return [item["id"] for item in self.table.scan(Segment=segment, TotalSegments=4, ConsistentRead=True)["Items"]]
+        self.init("parts", "id text PRIMARY KEY, score numeric", ", ".join(f"({n})" for n in range(600)))
+        ids = [fresh_reads.answer(lambda: scan(segment)) for segment in range(4)]
+        for change, failing in ((f"UPDATE @ SET score = 'NaN' WHERE id = '{ids[2][0]}'", {2}), ("INSERT INTO @ VALUES ('')", {0, 2}),
+                                (f"UPDATE @ SET score = 'NaN' WHERE id IN {tuple(ids[2])}", {0, 2})):
+            self.sql(change)
+            for segment in range(4):
+                if segment in failing:
+                    self.assert_refused(lambda: scan(segment))
+                else:
+                    self.assertEqual(fresh_reads.answer(lambda: scan(segment)), ids[segment])
+
     def test_ranges_of_numbers(self):
         self.init("levels", "person text, n numeric, score numeric, PRIMARY KEY (person, n)", "(2, 9, 0), (2, 10, 'NaN'), (2, 100, 0)")
         n = Key("n")
