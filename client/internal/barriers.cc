@@ -101,14 +101,17 @@ void AddSortTermsOfIndex(const api::QueryRequest& query, const api::Index& index
     requests::AddAsideTerm(barrier, name, sort.preceding(i));
     name = index.more_sort_keys(i).name();
   }
-  requests::AddAsideTerm(barrier, name, OnlySortKeyOf(sort));
-  if (!OnlySortKeyOf(sort).empty()) return;
   std::string after;
   if (query.has_start_after() && index.more_sort_keys().empty())
     after = query.index().start_after().sort();
+  const std::vector<std::string> bounds = BarrierBoundsOf(query, after);
+  // Two equal bounds would name a prefix.
+  const bool point = !bounds[0].empty() && bounds[0] == bounds[1] && !sort.has_begins_with();
+  const std::string& only = point ? bounds[0] : OnlySortKeyOf(sort);
+  requests::AddAsideTerm(barrier, name, only);
+  if (!only.empty()) return;
   barrier.add_keys();
-  for (const std::string& bound : BarrierBoundsOf(query, after))
-    barrier.add_keys()->set_sort(bound);
+  for (const std::string& bound : bounds) barrier.add_keys()->set_sort(bound);
 }
 
 void AddTermsOfTableScan(const api::ScanRequest& scan, api::BarrierRequest& barrier) {

@@ -173,8 +173,8 @@ class UnfitKeys(Case):
             for condition, count in ((day.lt("d"), 1), (day.lte("d"), None), (day.begins_with("e"), 0), (day.between("e", "f"), None),
                                      (day.eq("b"), 1), (day.gt("m" * 69), None), (day.gte("n"), 1)):
                 check(condition, count)
-            for after, count in (("f", None), ("g", 0)):
-                check(day.lt("h"), count, ExclusiveStartKey={"person": "2", "tag": "a", "status": "open", "day": after})
+            for last, after, count in (("h", "f", None), ("h", "g", 0), ("f", "f", None), ("m", "m", 0)):
+                check(day.lte(last), count, ExclusiveStartKey={"person": "2", "tag": "a", "status": "open", "day": after})
 
     def test_a_scan_fails_only_in_the_segment_of_the_row(self):
         def scan(segment):
