@@ -70,6 +70,13 @@ PairRecord PairPositionsIn(const client::Item& item) {
   return record;
 }
 
+Error UnreadCommitError(const std::string& name) {
+  return Error{ErrorClass::kDeadline,
+               absl::StrCat("cannot publish ", name,
+                            ": the pair has not read the row's latest commit, so the draft may be "
+                            "that of a deleted row. See `fastpath-pair status`")};
+}
+
 // Waits until the pair has read all commits up to now.
 Done AwaitPairOfRow(const Request& request, Transaction* pin) {
   if (PassesFreshRead(request)) return client::Nothing();
@@ -87,10 +94,7 @@ Done AwaitPairOfRow(const Request& request, Transaction* pin) {
     if (!got->item) continue;
     if (Covers(PairPositionsIn(*got->item).ServedFor(name), *position)) return client::Nothing();
   }
-  return Error{ErrorClass::kDeadline,
-               absl::StrCat("cannot publish ", name,
-                            ": the pair has not read the row's latest commit, so the draft may be "
-                            "that of a deleted row. See `fastpath-pair status`")};
+  return UnreadCommitError(name);
 }
 
 Expected<bool> PairOwesDeletion(const Request& request) {
@@ -136,9 +140,11 @@ Done ProveByStream(const Request& request, Transaction* pin) {
     return client::Nothing();
   const Expected<bool> deleted = PairOwesDeletion(connected ? WithHalfOfTime(request) : request);
   if (deleted.ok() && !*deleted) return client::Nothing();
+  const bool late = SteadyNow() + kPassedRowPause >= request.until;
   Done passed = AwaitPairOfRow(request, pin);
   if (passed.ok() || deleted.ok()) return passed;
-  Error error = passed.error();
+  // If the log has used up the time, the wait's own error says nothing about the cause.
+  Error error = late ? UnreadCommitError(request.type.mapping.name) : passed.error();
   if (deleted.error().sql_state == kInsufficientPrivilege) {
     error.message += ". Start the daemon, or give the repository's role REPLICATION";
   } else {
