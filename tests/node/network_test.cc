@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <asio/ip/tcp.hpp>
 #include <asio/local/connect_pair.hpp>
 #include <asio/local/stream_protocol.hpp>
 #include <cstdio>
