@@ -110,27 +110,35 @@ void AddSortTermsOfIndex(const api::QueryRequest& query, const api::Index& index
   const std::string& only = point ? bounds[0] : OnlySortKeyOf(sort);
   requests::AddAsideTerm(barrier, name, only);
   if (!only.empty()) return;
-  barrier.add_keys();
-  for (const std::string& bound : bounds) barrier.add_keys()->set_sort(bound);
+  requests::AddAsideWord(barrier, "");
+  for (const std::string& bound : bounds) requests::AddAsideWord(barrier, bound);
 }
 
-void AddTermsOfTableScan(const api::ScanRequest& scan, api::BarrierRequest& barrier) {
+// The result has no keys if the scan can reach any item. `index` is null for a scan of the table.
+api::BarrierRequest BarrierForScan(const api::ScanRequest& scan, const api::Index* index) {
   const auto segment = model::HashesOfSegment(scan.segment(), scan.total_segments());
   const absl::StatusOr<uint64_t> first = model::FirstHashOfScan(scan);
-  if (!segment.ok() || !first.ok() || (*first == 0 && segment->last == UINT64_MAX)) return;
-  requests::AddAsideTerm(barrier, "", absl::StrCat(*first));
-  barrier.add_keys()->set_sort(absl::StrCat(segment->last));
+  const bool part = segment.ok() && first.ok() && (*first != 0 || segment->last != UINT64_MAX);
+  if (index == nullptr && !part) return {};
+  if (!part) return requests::BarrierForTerms("");
+  const model::HashRange hashes{*first, segment->last};
+  if (index == nullptr || index->local()) return requests::BarrierForTerms("", hashes);
+  // The daemon has only the hashes of single attributes, and an old map may not show the layout.
+  if (!scan.index().partitioned() || !index->more_partition_keys().empty())
+    return requests::BarrierForTerms("");
+  return requests::BarrierForTerms("", hashes, index->partition_key().name());
 }
 
 // The result has no keys unless the read goes to a known index, or scans a part of the table.
-api::BarrierRequest BarrierWithTerms(const api::Request& read, std::string_view table,
-                                     const api::Table* known) {
-  api::BarrierRequest barrier;
-  barrier.set_table(std::string(table));
-  if (read.has_scan() && !read.scan().has_index()) AddTermsOfTableScan(read.scan(), barrier);
+api::BarrierRequest BarrierWithTerms(const api::Request& read, const api::Table* known) {
+  if (read.has_scan() && !read.scan().has_index()) return BarrierForScan(read.scan(), nullptr);
   const api::Index* index = IndexOfFreshRead(read, known);
-  if (index == nullptr) return barrier;
+  if (index == nullptr) return {};
   const api::QueryRequest& query = QueryOfRead(read);  // A scan's is empty.
+  api::BarrierRequest barrier =
+      read.has_scan()
+          ? BarrierForScan(read.scan(), index)
+          : requests::BarrierForTerms(IndexSharesPartition(read, known) ? query.partition() : "");
   std::vector<std::string> values = {query.partition()};
   if (!index->more_partition_keys().empty()) {
     values.clear();
@@ -154,7 +162,7 @@ bool MayReadAside(const api::Request& request, std::string_view table, const Rou
   const api::Table* known = routing.Table(table);
   if (known != nullptr && known->space() != barrier.space()) known = nullptr;
   if (PassHasHash(barrier, requests::kAsideOnlyIndex)) {
-    const api::BarrierRequest terms = BarrierWithTerms(request, table, known);
+    const api::BarrierRequest terms = BarrierWithTerms(request, known);
     return terms.keys().empty() || !PassHasHash(barrier, requests::AsideClearance(terms));
   }
   const auto aside = [&](const std::string& partition, const std::string& sort) {
@@ -194,13 +202,13 @@ bool DaemonJudgesRead(const api::Request& read, std::string_view table, const Ro
   return DaemonJudgesRange(read, barrier) ||
          (PassHasHash(barrier, requests::kAsideJudgesIndexes) &&
           MayReadAside(read, table, routing, barrier) &&
-          !BarrierWithTerms(read, table, routing.Table(table)).keys().empty());
+          !BarrierWithTerms(read, routing.Table(table)).keys().empty());
 }
 
 // The result has no keys if the read can reach any item. `known` may be null.
 api::BarrierRequest BarrierWithKeys(const api::Request& read, std::string_view table,
                                     const api::Table* known) {
-  api::BarrierRequest barrier;
+  api::BarrierRequest barrier = BarrierWithTerms(read, known);
   barrier.set_table(std::string(table));
   if (read.has_get()) *barrier.add_keys() = read.get().key();
   for (const api::TransactGetItem& item : read.transact_get().items()) {
@@ -208,9 +216,8 @@ api::BarrierRequest BarrierWithKeys(const api::Request& read, std::string_view t
   }
   if (!read.has_query() && !read.has_query_groups()) return barrier;
   const api::QueryRequest& query = QueryOfRead(read);
-  if (query.has_index() && !IndexSharesPartition(read, known)) return barrier;
-  std::vector<std::string> sorts(1);
-  if (!query.has_index()) sorts[0] = OnlySortKeyOf(query.sort());
+  if (query.has_index()) return barrier;
+  std::vector<std::string> sorts(1, OnlySortKeyOf(query.sort()));
   barrier.set_whole_partitions(sorts[0].empty());
   if (QueriesSortRange(query)) sorts = BarrierBoundsOf(query, query.start_after().sort());
   for (const std::string& sort : sorts) {
@@ -275,7 +282,7 @@ bool Core::PassBarriers(Op& op, Micros now) {
       if (!by_key || !AwaitKeyedBarrier(op, table)) AwaitBarrier(op, barriers);
       waits = true;
     } else if (!has_own && DaemonJudgesRead(op.request, table, routing_, *pass) &&
-               AwaitKeyedBarrier(op, table, /*prefer_terms=*/true)) {
+               AwaitKeyedBarrier(op, table)) {
       waits = true;
     } else if (MayReadAside(op.request, table, routing_, *pass)) {
       op.request.clear_passed();
@@ -372,33 +379,22 @@ void Core::OnBarrier(const std::string& table, uint64_t serial, bool vetted, api
   }
 }
 
-bool Core::AwaitKeyedBarrier(Op& op, std::string_view table, bool prefer_terms) {
+bool Core::AwaitKeyedBarrier(Op& op, std::string_view table) {
   api::Request request;
   *request.mutable_barrier() = BarrierWithKeys(op.request, table, routing_.Table(table));
   const auto shared = barriers_.find(table);
   const bool copying = shared != barriers_.end() && shared->second.failure != nullptr &&
                        shared->second.failure->not_fresh().reason() == api::NotFresh::COPY;
-  api::BarrierRequest terms = BarrierWithTerms(op.request, table, routing_.Table(table));
-  const bool has_terms = !terms.keys().empty();
-  const bool by_terms = has_terms && !copying && (prefer_terms || request.barrier().keys().empty());
-  const bool terms_next = has_terms && !by_terms && !prefer_terms;
-  if (by_terms) *request.mutable_barrier() = std::move(terms);
-  if (request.barrier().keys().empty()) return false;
+  const bool whole_table = requests::NamesTermsOfWholeTable(request.barrier());
+  if (request.barrier().keys().empty() || (whole_table && copying)) return false;
   op.state = Op::State::kBarrier;
   op.link = nullptr;
   SetWake(op, op.fresh_until);
   if (!op.keyed.try_emplace(std::string(table)).second) return true;
   if (op.request.has_caller()) *request.mutable_caller() = op.request.caller();
-  Done done = [this, id = op.id, by_terms, terms_next, name = std::string(table)](Answer&& answer) {
+  Done done = [this, id = op.id, whole_table, name = std::string(table)](Answer&& answer) {
     if (stopped_) return;
-    if (by_terms && LeavesTermsUnjudged(answer.reply)) answer.reply = SetAsideReply(name);
-    // The partition has a row that is set aside, but the range of its index may have none.
-    Op* const read = Find(id);
-    if (terms_next && answer.reply.not_fresh().reason() == api::NotFresh::SET_ASIDE &&
-        read != nullptr && read->state == Op::State::kBarrier) {
-      read->keyed.erase(name);
-      if (AwaitKeyedBarrier(*read, name, /*prefer_terms=*/true)) return;
-    }
+    if (whole_table && LeavesTermsUnjudged(answer.reply)) answer.reply = SetAsideReply(name);
     OnKeyedBarrier(id, name, std::move(answer.reply));
   };
   Try(AddOwn(next_id_++, std::move(request), Target::Key(), kBarrierTimeout_us, std::move(done))

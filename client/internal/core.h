@@ -285,8 +285,7 @@ class Core {
   void SendBarrier(const std::string& table, Barriers& barriers);
   void OnBarrier(const std::string& table, uint64_t serial, bool vetted, api::Reply reply);
   // During a copy, a read by key gets a barrier of its own. False: the read names no keys.
-  // With `prefer_terms`, a query of an index names its terms even if it could name a partition.
-  bool AwaitKeyedBarrier(Op& op, std::string_view table, bool prefer_terms = false);
+  bool AwaitKeyedBarrier(Op& op, std::string_view table);
   void OnKeyedBarrier(OpId id, const std::string& table, api::Reply reply);
   bool Excuse(Op& op, std::shared_ptr<const api::Reply> failure);
   void OnNoBarrier(Op& op, const std::string& table);

@@ -160,8 +160,9 @@ void Rounds::Fill(const std::string& table, Ask ask, const api::RelayResult::Key
   ask.only = {keyed.number()};
   ask.keys = {ReachesOf(keyed.request())};
   if (requests::NamesRange(keyed.request())) ask.form = AskForm::kRange;
-  if (requests::NamesTerms(keyed.request())) {
-    ask.form = AskForm::kIndex;  // Nothing is filled, so it does not pass during a copy.
+  if (requests::NamesTerms(keyed.request())) ask.form = AskForm::kIndex;
+  // Nothing is filled, so it does not pass during a copy.
+  if (requests::NamesTermsOfWholeTable(keyed.request())) {
     std::lock_guard lock(mutex_);
     return AddAskLocked(table, ask);
   }
@@ -329,7 +330,7 @@ void Rounds::OnVerdict(const std::string& table, const MappingNames& mappings, c
   answer.mutable_pass()->set_space(verdict.space);
   const std::optional<std::vector<uint64_t>> aside = projector_.HashesSetAside(*mappings);
   if (ask.form == AskForm::kIndex && (!aside || !aside->empty()))
-    return QueueIndexes(table, mappings, ask, verdict.space);
+    return QueueIndexes(table, mappings, ask, verdict);
   if (!aside || (ask.form == AskForm::kRange && !aside->empty()))
     return AnswerByKeys(table, mappings, ask, std::move(answer));
   // The relay then keeps the barriers with ranges for their own answers.
@@ -351,7 +352,7 @@ void Rounds::AnswerByKeys(const std::string& table, const MappingNames& mappings
 }
 
 void Rounds::QueueIndexes(const std::string& table, const MappingNames& mappings, const Ask& ask,
-                          uint32_t space) {
+                          const WaitRoom::Verdict& verdict) {
   std::unique_lock lock(mutex_);
   if (index_asks_.size() + ask.only.size() > kIndexAsksLimit) {
     lock.unlock();
@@ -361,9 +362,10 @@ void Rounds::QueueIndexes(const std::string& table, const MappingNames& mappings
   }
   for (size_t i = 0; i < ask.only.size(); ++i) {
     Ask one{.barrier = ask.barrier, .came = ask.came, .form = ask.form, .round = ask.round};
+    one.filled = ask.filled;
     one.only.push_back(ask.only[i]);
     one.keys.push_back(ask.keys[i]);
-    index_asks_.push_back({table, mappings, std::move(one), space});
+    index_asks_.push_back({table, mappings, std::move(one), verdict.space, verdict.only_keys});
   }
   index_asked_.notify_one();
 }
@@ -380,14 +382,19 @@ void Rounds::JudgeIndexes(const std::stop_token& stop) {
 }
 
 void Rounds::JudgeIndex(const IndexAsk& asked, const std::stop_token& stop) {
-  const auto& [table, mappings, ask, space] = asked;
+  const auto& [table, mappings, ask, space, copying] = asked;
   const ReadReach& read = ask.keys.front().front();
+  bool meets = projector_.MeetsSetAside(*mappings, read);
   absl::Status status;
-  for (const std::string& mapping : *mappings) {
-    if (read.terms.empty() || Clock::now() - ask.came >= kAskPatience) break;
-    status.Update(projector_.ReadItemsSetAside(table, mapping, ask.round, stop));
+  // A copy may still write an older version of the row, so its item tells nothing until then.
+  if (meets && !read.terms.empty() && !copying) {
+    for (const std::string& mapping : *mappings) {
+      if (Clock::now() - ask.came >= kAskPatience) break;
+      status.Update(projector_.ReadItemsSetAside(table, mapping, ask.round, stop));
+    }
+    meets = projector_.MeetsSetAside(*mappings, read);
   }
-  if (!projector_.MeetsSetAside(*mappings, read)) {
+  if (!meets) {
     api::RelayRequest answer;
     answer.mutable_pass()->set_space(space);
     answer.mutable_pass()->add_aside(requests::kAsideOnlyIndex);

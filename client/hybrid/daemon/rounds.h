@@ -65,6 +65,7 @@ class Rounds {
     MappingNames mappings;
     Ask ask;
     uint32_t space = 0;
+    bool copying = false;
   };
   struct Table {
     MappingNames mappings;  // Null: it has left the file, but its last poll is under way.
@@ -101,7 +102,7 @@ class Rounds {
                     api::RelayRequest pass);
   // These may have to read items first, which must not delay the rounds.
   void QueueIndexes(const std::string& table, const MappingNames& mappings, const Ask& ask,
-                    uint32_t space);
+                    const WaitRoom::Verdict& verdict);
   void JudgeIndexes(const std::stop_token& stop);
   void JudgeIndex(const IndexAsk& asked, const std::stop_token& stop);
   void Fail(const std::string& table, const Ask& ask, api::NotFresh::Reason reason,

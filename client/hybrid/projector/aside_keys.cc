@@ -43,14 +43,32 @@ bool HasValuePlaceIn(std::string_view places, uint64_t attribute, const SortPlac
   return !found;
 }
 
+std::string PlaceOfHash(uint64_t hash) {
+  std::string place = ValuePlaceTag(hash);
+  std::ranges::reverse(place);
+  return place;
+}
+
 bool RowMayFulfilTerms(const std::vector<uint64_t>& hashes, std::string_view places,
                        const ReadReach& read) {
   const auto has = [&](uint64_t hash) { return std::ranges::binary_search(hashes, hash); };
   for (const requests::AsideTerm& term : read.terms) {
-    if (has(term.knows) && !has(term.has)) return false;
+    const bool known = has(term.knows) || (has(requests::kAsideLacksOthers) &&
+                                           !has(requests::AsideDoubts(term.knows)));
+    if (known && !has(term.has)) return false;
+  }
+  if (read.hashed && has(*read.hashed)) {
+    const SortPlaces segment{PlaceOfHash(read.scanned.first),
+                             PlaceOfHash(read.scanned.last) + '\0'};
+    if (!HasValuePlaceIn(places, requests::AsideDoubts(*read.hashed), segment)) return false;
   }
   const uint64_t last = read.terms.back().knows;
   return !has(last) || HasValuePlaceIn(places, last, read.range);
+}
+
+model::HashRange PartitionsOfIndexRead(const ReadReach& read) {
+  if (read.partition) return {*read.partition, *read.partition};
+  return read.hashed ? model::HashRange() : read.scanned;
 }
 
 }  // namespace
@@ -63,13 +81,18 @@ void AddValuePlace(uint64_t attribute, const std::optional<std::string>& place, 
   row.value_places += kept;
 }
 
+void AddValueHash(uint64_t attribute, std::optional<uint64_t> hash, KeyHashes& row) {
+  AddValuePlace(requests::AsideDoubts(attribute),
+                hash ? std::optional(PlaceOfHash(*hash)) : std::nullopt, row);
+}
+
 void AsideKeys::Add(const std::string& mapping, const KeyHashes& row) {
   Partition& rows = rows_[mapping][row.partition];
   ++rows.sorts[row.sort];
   ++rows.places[row.place];
   Attributes& attributes = attributes_[mapping];
   ++attributes.rows;
-  ++attributes.alike[std::make_pair(CountedHashesOf(row), row.value_places)];
+  ++attributes.alike[row.partition][std::make_pair(CountedHashesOf(row), row.value_places)];
   for (const uint64_t hash : CountedHashesOf(row)) ++attributes.with[hash];
 }
 
@@ -85,7 +108,9 @@ void AsideKeys::Remove(const std::string& mapping, const KeyHashes& row) {
     if (--attributes.with.at(hash) == 0) attributes.with.erase(hash);
   }
   const auto values = std::make_pair(CountedHashesOf(row), row.value_places);
-  if (--attributes.alike.at(values) == 0) attributes.alike.erase(values);
+  auto& alike = attributes.alike.at(row.partition);
+  if (--alike.at(values) == 0) alike.erase(values);
+  if (alike.empty()) attributes.alike.erase(row.partition);
   if (--attributes.rows == 0) attributes_.erase(mapping);
 }
 
@@ -115,15 +140,28 @@ std::optional<std::vector<uint64_t>> AsideKeys::Hashes(
 }
 
 bool AsideKeys::MeetsIndex(const std::string& mapping, const ReadReach& read) const {
-  const auto& [rows, with, alike] = attributes_.at(mapping);
+  const Attributes& attributes = attributes_.at(mapping);
+  const auto all_have = [&](uint64_t hash) {
+    const auto found = attributes.with.find(hash);
+    return found != attributes.with.end() && found->second == attributes.rows;
+  };
   // Most reads have a value that no row has, and need no walk over the rows.
   for (const requests::AsideTerm& term : read.terms) {
-    const auto knowing = with.find(term.knows);
-    if (knowing != with.end() && knowing->second == rows && !with.contains(term.has)) return false;
+    const bool known =
+        all_have(term.knows) || (all_have(requests::kAsideLacksOthers) &&
+                                 !attributes.with.contains(requests::AsideDoubts(term.knows)));
+    if (known && !attributes.with.contains(term.has)) return false;
   }
-  return std::ranges::any_of(alike, [&](const auto& each) {
-    return RowMayFulfilTerms(each.first.first, each.first.second, read);
-  });
+  const auto fulfils = [&](const auto& partition) {
+    return std::ranges::any_of(partition.second, [&](const auto& each) {
+      return RowMayFulfilTerms(each.first.first, each.first.second, read);
+    });
+  };
+  const auto& alike = attributes.alike;
+  if (!alike.begin()->first && fulfils(*alike.begin())) return true;  // Its partition is unknown.
+  const model::HashRange partitions = PartitionsOfIndexRead(read);
+  return std::any_of(alike.lower_bound(partitions.first), alike.upper_bound(partitions.last),
+                     fulfils);
 }
 
 bool AsideKeys::Meets(const std::vector<std::string>& mappings, const ReadReach& read) const {

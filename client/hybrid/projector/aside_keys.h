@@ -5,7 +5,8 @@
 //   value places := (attribute:8 cut:u8 size:u8 bytes)*
 //
 // `attribute` is the AsideKnows hash, lowest byte first. With `cut`, the value's place only begins
-// with the bytes.
+// with the bytes. A value has a second entry for its place in a scan. There `attribute` is the
+// AsideDoubts hash, and the bytes are the value's hash as a partition key, highest byte first.
 //
 // Pure. One owner at a time. Memory: a few entries for each row, and for each of its attributes.
 #pragma once
@@ -36,14 +37,18 @@ struct ReadReach {
   std::optional<uint64_t> partition = {};
   std::optional<uint64_t> sort = {};
   SortPlaces range = {};  // It counts only without `sort`.
-  // A read of an index has these instead of a partition. Then `range` limits the last of them.
+  // A read of an index has these. Then `range` limits the last of them.
   std::vector<requests::AsideTerm> terms = {};
-  model::HashRange scanned = {};  // It counts only without a partition and without terms.
-  uint64_t clearance = 0;         // A barrier with terms gets this hash in its pass.
+  model::HashRange scanned = {};  // It counts only without a partition.
+  // The AsideKnows hash of the attribute whose hashes are scanned. Nothing: the partition key.
+  std::optional<uint64_t> hashed = {};
+  uint64_t clearance = 0;  // A barrier with terms gets this hash in its pass.
 };
 
 // Adds the place of an attribute's value. Without a place, the value counts in every range.
 void AddValuePlace(uint64_t attribute, const std::optional<std::string>& place, KeyHashes& row);
+// Adds the hash that the value has as a partition key. Without one, it counts in every segment.
+void AddValueHash(uint64_t attribute, std::optional<uint64_t> hash, KeyHashes& row);
 
 class AsideKeys {
  public:
@@ -71,8 +76,8 @@ class AsideKeys {
   struct Attributes {
     size_t rows = 0;
     absl::flat_hash_map<uint64_t, size_t> with;
-    // The numbers of rows by all their sorted hashes, and their value places.
-    std::map<std::pair<std::vector<uint64_t>, std::string>, size_t> alike;
+    // The numbers of rows by their partitions, all their sorted hashes, and their value places.
+    std::map<Hash, std::map<std::pair<std::vector<uint64_t>, std::string>, size_t>> alike;
   };
   std::map<std::string, Attributes> attributes_;  // It has the same mappings as `rows_`.
 };

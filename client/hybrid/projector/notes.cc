@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <set>
 #include <utility>
 
 #include "absl/strings/numbers.h"
@@ -31,11 +32,16 @@ bool HasTypeOfKey(const client::Value& value) {
 }
 
 void AddHashesOfValue(std::string_view name, const client::Value& value, KeyHashes& row) {
+  const uint64_t attribute = requests::AsideKnows(name);
   row.values.push_back(requests::AsideHas(name, ""));
-  if (!HasTypeOfKey(value)) return AddValuePlace(requests::AsideKnows(name), std::nullopt, row);
-  AddValuePlace(requests::AsideKnows(name), SortPlaceOf(value), row);
+  if (!HasTypeOfKey(value)) {
+    AddValuePlace(attribute, std::nullopt, row);
+    return AddValueHash(attribute, std::nullopt, row);
+  }
   std::string part;
   model::AppendKeyPart(part, value);
+  AddValuePlace(attribute, SortPlaceOf(value), row);
+  AddValueHash(attribute, model::KeyHash(part), row);
   row.values.push_back(requests::AsideHas(name, part));
 }
 
@@ -45,6 +51,19 @@ void AddToldValues(const std::vector<client::Item::Change>& told, KeyHashes& row
     row.values.push_back(requests::AsideKnows(name));
     if (value) AddHashesOfValue(name, *value, row);
   }
+}
+
+// No program can give attributes to a row whose key is invalid, so it has only the mapping's.
+void AddLackOfOthers(const BoundMapping& mapping, KeyHashes& row) {
+  std::vector<std::string> names = mapping.owned();
+  for (const AttributeRule& draft : mapping.mapping().write_behind)
+    names.push_back(draft.attribute);
+  const std::set<uint64_t> known(row.values.begin(), row.values.end());
+  for (const std::string& name : names) {
+    const uint64_t attribute = requests::AsideKnows(name);
+    if (!known.contains(attribute)) row.values.push_back(requests::AsideDoubts(attribute));
+  }
+  row.values.push_back(requests::kAsideLacksOthers);
 }
 
 // A note that lacks one of these fields knows no attribute.
@@ -113,14 +132,16 @@ ReadReach ReachOfAskedTerms(const api::BarrierRequest& request) {
   ReadReach read;
   read.terms = requests::AsideTermsOf(request);
   read.clearance = requests::AsideClearance(request);
-  const int bounds = 2 * static_cast<int>(read.terms.size()) + 1;
-  if (request.keys_size() < bounds + 2) return read;
-  if (!read.terms.empty()) {
-    read.range = AskedSortPlaces(request, bounds);
-  } else if (!absl::SimpleAtoi(request.keys(bounds).sort(), &read.scanned.first) ||
-             !absl::SimpleAtoi(request.keys(bounds + 1).sort(), &read.scanned.last)) {
+  read.partition = HashOfAskedValue(request.keys(0).partition());
+  if (!absl::SimpleAtoi(request.keys(requests::kTermsFirstHashAt).sort(), &read.scanned.first) ||
+      !absl::SimpleAtoi(request.keys(requests::kTermsLastHashAt).sort(), &read.scanned.last) ||
+      read.scanned.first > read.scanned.last) {
     read.scanned = model::HashRange();
   }
+  const std::string& hashed = request.keys(requests::kTermsHashedAt).sort();
+  if (!hashed.empty()) read.hashed = requests::AsideKnows(hashed);
+  const int bounds = requests::kTermsNamesAt + 2 * static_cast<int>(read.terms.size()) + 1;
+  if (request.keys_size() >= bounds + 2) read.range = AskedSortPlaces(request, bounds);
   return read;
 }
 
@@ -156,6 +177,7 @@ KeyHashes HashesOf(const BoundMapping& mapping, const RowChange& row) {
         KeyHashes{HashOfKeyValue(parts[0]), requests::kUnfitKeyHash, mapping.UnfitSortPlace(row)};
   }
   AddToldValues(mapping.ToldValues(row), hashes);
+  if (hashes.item.empty()) AddLackOfOthers(mapping, hashes);
   return hashes;
 }
 

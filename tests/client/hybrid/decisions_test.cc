@@ -274,5 +274,31 @@ TEST(PairDecisions, ARowMeetsEveryReadOfAnIndexUntilItsValuesAreKnown) {
   EXPECT_FALSE(meets(rome));
 }
 
+TEST(PairDecisions, TheTermsOfOnePartitionTellNothingAboutAnother) {
+  const requests::AsideTerm rome{4, 10};
+  AsideKeys keys;
+  keys.Add("m", KeyHashes{.partition = 7, .values = {rome.knows}});
+  keys.Add("m", KeyHashes{.partition = 8, .values = {rome.knows, rome.has}});
+  ReadReach read;
+  read.terms.push_back(rome);
+  for (const uint64_t partition : {6u, 7u, 8u, 9u}) {
+    read.partition = partition;
+    EXPECT_EQ(keys.Meets({"m"}, read), partition == 8);
+  }
+}
+
+TEST(PairDecisions, ARowWithoutAnItemLacksTheAttributesThatItDoesNotDoubt) {
+  const requests::AsideTerm doubted{4, 10};
+  const requests::AsideTerm other{5, 11};
+  const std::vector<uint64_t> values{requests::AsideDoubts(4), requests::kAsideLacksOthers};
+  AsideKeys keys;
+  keys.Add("m", KeyHashes{.partition = 7, .values = values});
+  for (const KeyHashes& next : {KeyHashes{8, {}, {}, values}, KeyHashes{9, {}, {}, {4, 5}}}) {
+    keys.Add("m", next);
+    EXPECT_TRUE(keys.Meets({"m"}, ReadReach{.terms = {doubted}}));
+    EXPECT_FALSE(keys.Meets({"m"}, ReadReach{.terms = {other}}));
+  }
+}
+
 }  // namespace
 }  // namespace fastpath::hybrid

@@ -132,9 +132,10 @@ class UnfitKeys(Case):
         self.assertEqual(fresh_reads.answer(scan), 2)
         self.sql("UPDATE @ SET city = 'bern' WHERE person = '3'")
         assert_counts("city", rome=1, oslo=1, bern=None)
-        assert_counts("unmapped", any=None)
+        assert_counts("unmapped", any=0)
         self.assert_refused(scan)
         self.sql("UPDATE @ SET city = 'kyiv' WHERE person = '2'; UPDATE @ SET city = 'riga', score = 'NaN' WHERE person = '2'")
+        assert_counts("unmapped", any=None)  # A program may give it to the item at any time.
         assert_counts("city", kyiv=None, riga=None, rome=1, oslo=0)
         self.sql("UPDATE @ SET city = 'lima' WHERE person <> '1'")
         assert_counts("city", lima=None, rome=1, riga=0, bern=0, kyiv=None)
@@ -189,6 +190,54 @@ class UnfitKeys(Case):
                     self.assert_refused(lambda: scan(segment))
                 else:
                     self.assertEqual(fresh_reads.answer(lambda: scan(segment)), ids[segment])
+
+    def test_a_scan_of_an_index_fails_only_in_the_segments_of_the_row_and_its_item(self):
+        def scan(index, segment):
+            return self.table.scan(IndexName=index, Segment=segment, TotalSegments=4, ConsistentRead=True)["Items"]
+
+        def check(index, *failing):
+            for segment in range(4):
+                if segment in failing:
+                    self.assert_refused(lambda: scan(index, segment))
+                else:
+                    self.assertEqual(fresh_reads.answer(lambda: scan(index, segment)), items[index][segment])
+        self.world.fastpath.fastpath("table", "create", "halves", "--partition-key", "person:S", "--sort-key", "tag:S",
+                                     "--global-index", "global=city:S", "--local-index", "local=city:S")
+        self.init("halves", "person text, tag text, city text, score numeric, PRIMARY KEY (person, tag)",
+                  ", ".join(f"({n}, 'ok', 'town{n}')" for n in range(80)))
+        items = {index: [fresh_reads.answer(lambda: scan(index, segment)) for segment in range(4)] for index in ("global", "local")}
+        cities = [each[0]["city"] for each in items["global"]]
+        self.sql(f"INSERT INTO @ VALUES ('{items['local'][1][0]['person']}', '', '{cities[2]}')")
+        check("local", 1)
+        check("global", 2)
+        self.sql(f"UPDATE @ SET city = '{cities[3]}', score = 'NaN' WHERE city = '{cities[0]}'")
+        check("global", 0, 2, 3)
+
+    def test_a_range_of_a_local_index_during_a_copy_and_with_rights_to_one_partition(self):
+        def check(condition, count):
+            def read():
+                return owner.query(TableName="owned", IndexName="local", KeyConditionExpression="person = :p AND " + condition,
+                                   ExpressionAttributeValues={":p": {"S": "2"}, ":d": {"S": "c"}}, ConsistentRead=True)["Count"]
+            if count is None:
+                self.assert_refused(read)
+            else:
+                self.assertEqual(fresh_reads.answer(read), count)
+        fastpath = self.world.fastpath.fastpath
+        fastpath("table", "create", "owned", "--partition-key", "person:S", "--sort-key", "tag:S", "--local-index", "local=due:S")
+        self.init("owned", "person text, tag text, due text, score numeric, PRIMARY KEY (person, tag)",
+                  "(2, 'ok', 'b'), (2, '', 'd'), (3, '', 'a'), (3, 'ok', 'a')")
+        self.sql("INSERT INTO @ SELECT '0-' || n, 'ballast' FROM generate_series(1, 4000) n")
+        owner = drafts.sdk(self.world, variables=fastpath("key", "create", "owner", "--read-partition", "owned=2", "--env"))
+        check("due < :d", 1)
+        check("due > :d", None)
+        self.daemon.end()
+        self.sql("UPDATE @ SET score = 'NaN' WHERE person = '3'; ALTER TABLE @ ALTER due TYPE varchar USING due || ''")
+        self.daemon.start("--backfill-rows-per-second", "1")
+        check("due < :d", 1)
+        check("due > :d", None)
+        self.sql("UPDATE @ SET due = 'e', score = 'NaN' WHERE person = '2' AND tag = 'ok'")
+        check("due < :d", None)
+        self.assertNotEqual(self.status()["mappings"][0]["state"], "live")
 
     def test_ranges_of_numbers(self):
         self.init("levels", "person text, n numeric, score numeric, PRIMARY KEY (person, n)", "(2, 9, 0), (2, 10, 'NaN'), (2, 100, 0)")
