@@ -354,6 +354,21 @@ TEST(Writes, PublishTellsAnUpdateFromADeleteWithoutTheDaemon) {
   await_no_copy();
 }
 
+TEST(Writes, TheRightToXminSparesARoleWithSomeColumnsTheDaemon) {
+  Process app("unread");
+  const RepositoryOptions options = WithColumnRole(app, "with_xmin", "NOREPLICATION");
+  app.Sql("GRANT SELECT (xmin) ON unread TO with_xmin");
+  Process with_xmin("unread", options);
+  const Key key("unread", 5);
+  const EndedPair ended;
+  Must(app->Save(key, Title("first"), kNewRow));
+  for (const char* const text : {"one", "two"}) {
+    Must(with_xmin->Save(key, DraftOf(text), kAnyVersion));
+    Must(PublishBody(with_xmin, key, kAnyVersion));
+    EXPECT_EQ(app.Sql("SELECT body FROM unread WHERE id = 5"), text);
+  }
+}
+
 TEST(Writes, PublishEndsAlthoughSqlChangesTheRowDuringEachTry) {
   Process app("stayed");
   const Key key = app.Insert("stayed", 4);
