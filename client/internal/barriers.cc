@@ -96,6 +96,9 @@ void AddSortTermsOfIndex(const api::QueryRequest& query, const api::Index& index
   const api::SortCondition& sort = query.sort();
   if (index.sort_key().name().empty() || sort.preceding_size() > index.more_sort_keys_size())
     return;
+  // An item that lacks one of the later attributes is not in the index.
+  for (int i = sort.preceding_size(); i < index.more_sort_keys_size(); ++i)
+    requests::AddAsideTerm(barrier, index.more_sort_keys(i).name(), "");
   std::string name = index.sort_key().name();
   for (int i = 0; i < sort.preceding_size(); ++i) {
     requests::AddAsideTerm(barrier, name, sort.preceding(i));

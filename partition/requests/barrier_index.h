@@ -39,7 +39,7 @@ inline uint64_t AsideHas(std::string_view name, std::string_view part) {
   return model::XxHash64(part, AsideKnows(name));
 }
 // A row with this hash has no item. So it lacks each attribute for which it has neither AsideKnows
-// nor AsideDoubts.
+// nor AsideDoubts, unless another mapping has a row with the same key.
 inline constexpr uint64_t kAsideLacksOthers = 3;
 constexpr uint64_t AsideDoubts(uint64_t knows) { return ~knows; }
 

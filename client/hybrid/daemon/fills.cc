@@ -2,10 +2,12 @@
 
 #include <spdlog/spdlog.h>
 
+#include <optional>
 #include <set>
 #include <utility>
 
 #include "client/hybrid/postgres/texts.h"
+#include "client/hybrid/projector/notes.h"
 #include "client/hybrid/rows/items.h"
 #include "client/pages.h"
 
@@ -170,9 +172,36 @@ absl::StatusOr<std::vector<client::Projection>> Fills::FindDeletions(const FillS
   return deletions;
 }
 
+std::vector<Aside> Fills::FindNotesOfAbsentRows(const FillSnapshot& snapshot, const Batch& batch,
+                                                const FetchedRows& fetched) {
+  const BindingPtr& binding = snapshot.parts.at(batch.copy->number).copy->binding;
+  std::set<std::pair<std::optional<uint64_t>, std::optional<uint64_t>>> filled;
+  for (size_t i = 0; i < batch.keys.size(); ++i) {
+    const ReadReach reach = ReachOfKey(batch.keys[i]);
+    if (fetched.outcomes[i].ok() && projector_.MeetsSetAside({binding->name()}, reach))
+      filled.emplace(reach.partition, reach.sort);
+  }
+  // With an ambiguous key, the fetch may have missed one of the key's rows.
+  if (filled.empty() || KeyReader(binding).IsAmbiguous()) return {};
+  std::set<std::string> present;
+  for (const Row& row : fetched.rows) {
+    RowChange change;
+    change.relation = binding->relation.id;
+    change.now = row;
+    present.insert(NotedRow(binding->mapping.RowNames(change).front()));
+  }
+  std::vector<Aside> notes = projector_.NotesBefore(binding->name(), snapshot.kept->position);
+  std::erase_if(notes, [&](const Aside& note) {
+    return present.contains(note.row) ||
+           !filled.contains({note.key.partition, batch.partition ? std::nullopt : note.key.sort});
+  });
+  return notes;
+}
+
 void Fills::Write(const FillSnapshot& snapshot, const Batch& batch, FetchedRows fetched,
                   std::vector<client::Projection> deletions) {
-  const size_t count = fetched.rows.size() + deletions.size() + 1;
+  std::vector<Aside> notes = FindNotesOfAbsentRows(snapshot, batch, fetched);
+  const size_t count = fetched.rows.size() + deletions.size() + notes.size() + 1;
   const std::shared_ptr<Writes> writes(
       new Writes{asked_, batch, std::move(fetched.outcomes), snapshot.spoiled, {count}});
   *writing_ += count;
@@ -186,6 +215,10 @@ void Fills::Write(const FillSnapshot& snapshot, const Batch& batch, FetchedRows 
     if (!rows.SubmitNow(std::move(row)).ok()) done(Projector::End::kTooOld);
   }
   for (client::Projection& row : deletions) projector_.Submit({{.row = std::move(row)}}, done);
+  for (Aside& note : notes) {
+    ++note.position.ordinal;  // A note that is written meanwhile stays.
+    projector_.Forget(note.mapping, {note.row}, note.position, done);
+  }
   done(Projector::End::kDone);
 }
 

@@ -33,6 +33,10 @@ class Fills {
   absl::StatusOr<std::vector<client::Projection>> FindDeletions(const FillSnapshot::Part& part,
                                                                 const Batch& batch,
                                                                 FetchedRows& fetched);
+  // Returns the notes under the batch's keys whose rows the snapshot lacks. The stream may have
+  // skipped their deletions, and the sweep would remove the notes only at its end.
+  std::vector<Aside> FindNotesOfAbsentRows(const FillSnapshot& snapshot, const Batch& batch,
+                                           const FetchedRows& fetched);
   void Write(const FillSnapshot& snapshot, const Batch& batch, FetchedRows fetched,
              std::vector<client::Projection> deletions);
 

@@ -49,13 +49,27 @@ std::string PlaceOfHash(uint64_t hash) {
   return place;
 }
 
+// Adds the values of the terms that these rows can give to another mapping's row without an item.
+template <class Rows>
+void AddLentTerms(const Rows& rows, const ReadReach& read, std::set<uint64_t>& lent) {
+  for (const auto& each : rows) {
+    const auto has = [&](uint64_t hash) {
+      return std::ranges::binary_search(each.first.first, hash);
+    };
+    if (!has(requests::kAsideLacksOthers)) continue;
+    for (const requests::AsideTerm& term : read.terms) {
+      if (has(term.has) || has(requests::AsideDoubts(term.knows))) lent.insert(term.has);
+    }
+  }
+}
+
 bool RowMayFulfilTerms(const std::vector<uint64_t>& hashes, std::string_view places,
-                       const ReadReach& read) {
+                       const std::set<uint64_t>& lent, const ReadReach& read) {
   const auto has = [&](uint64_t hash) { return std::ranges::binary_search(hashes, hash); };
   for (const requests::AsideTerm& term : read.terms) {
-    const bool known = has(term.knows) || (has(requests::kAsideLacksOthers) &&
-                                           !has(requests::AsideDoubts(term.knows)));
-    if (known && !has(term.has)) return false;
+    const bool lacks = has(requests::kAsideLacksOthers) &&
+                       !has(requests::AsideDoubts(term.knows)) && !lent.contains(term.has);
+    if ((has(term.knows) || lacks) && !has(term.has)) return false;
   }
   if (read.hashed && has(*read.hashed)) {
     const SortPlaces segment{PlaceOfHash(read.scanned.first),
@@ -139,8 +153,13 @@ std::optional<std::vector<uint64_t>> AsideKeys::Hashes(
   return std::vector(hashes.begin(), hashes.end());
 }
 
-bool AsideKeys::MeetsIndex(const std::string& mapping, const ReadReach& read) const {
+bool AsideKeys::MeetsIndex(const std::string& mapping, const std::vector<std::string>& mappings,
+                           const ReadReach& read) const {
   const Attributes& attributes = attributes_.at(mapping);
+  std::vector<const Attributes*> others;
+  for (const std::string& other : mappings) {
+    if (other != mapping && rows_.contains(other)) others.push_back(&attributes_.at(other));
+  }
   const auto all_have = [&](uint64_t hash) {
     const auto found = attributes.with.find(hash);
     return found != attributes.with.end() && found->second == attributes.rows;
@@ -148,13 +167,18 @@ bool AsideKeys::MeetsIndex(const std::string& mapping, const ReadReach& read) co
   // Most reads have a value that no row has, and need no walk over the rows.
   for (const requests::AsideTerm& term : read.terms) {
     const bool known =
-        all_have(term.knows) || (all_have(requests::kAsideLacksOthers) &&
+        all_have(term.knows) || (others.empty() && all_have(requests::kAsideLacksOthers) &&
                                  !attributes.with.contains(requests::AsideDoubts(term.knows)));
     if (known && !attributes.with.contains(term.has)) return false;
   }
   const auto fulfils = [&](const auto& partition) {
+    std::set<uint64_t> lent;
+    for (const Attributes* other : others) {
+      const auto rows = other->alike.find(partition.first);
+      if (rows != other->alike.end()) AddLentTerms(rows->second, read, lent);
+    }
     return std::ranges::any_of(partition.second, [&](const auto& each) {
-      return RowMayFulfilTerms(each.first.first, each.first.second, read);
+      return RowMayFulfilTerms(each.first.first, each.first.second, lent, read);
     });
   };
   const auto& alike = attributes.alike;
@@ -168,7 +192,7 @@ bool AsideKeys::Meets(const std::vector<std::string>& mappings, const ReadReach&
   return std::ranges::any_of(mappings, [&](const std::string& mapping) {
     const auto found = rows_.find(mapping);
     if (found == rows_.end()) return false;
-    if (!read.terms.empty()) return MeetsIndex(mapping, read);
+    if (!read.terms.empty()) return MeetsIndex(mapping, mappings, read);
     if (found->second.contains(std::nullopt)) return true;
     if (!read.partition) {
       const auto first = found->second.lower_bound(read.scanned.first);

@@ -67,7 +67,8 @@ class AsideKeys {
     std::map<Hash, size_t> sorts;
     std::map<std::optional<std::string>, size_t> places;
   };
-  bool MeetsIndex(const std::string& mapping, const ReadReach& read) const;
+  bool MeetsIndex(const std::string& mapping, const std::vector<std::string>& mappings,
+                  const ReadReach& read) const;
 
   // By mapping and partition. No map in it is empty.
   std::map<std::string, std::map<Hash, Partition>> rows_;

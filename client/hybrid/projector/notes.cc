@@ -53,7 +53,7 @@ void AddToldValues(const std::vector<client::Item::Change>& told, KeyHashes& row
   }
 }
 
-// No program can give attributes to a row whose key is invalid, so it has only the mapping's.
+// No program can give attributes to a row whose key is invalid, so it has only those of mappings.
 void AddLackOfOthers(const BoundMapping& mapping, KeyHashes& row) {
   std::vector<std::string> names = mapping.owned();
   for (const AttributeRule& draft : mapping.mapping().write_behind)
@@ -195,6 +195,11 @@ KeyHashes WithOlderItem(KeyHashes row, const api::Table& table,
       AddHashesOfValue(name, value, row);
   }
   return row;
+}
+
+ReadReach ReachOfKey(const client::Key& key) {
+  return {HashOfKeyValue(key.partition),
+          key.sort ? std::optional(HashOfKeyValue(*key.sort)) : std::nullopt};
 }
 
 std::vector<ReadReach> ReachesOf(const api::BarrierRequest& request) {

@@ -28,6 +28,8 @@ KeyHashes HashesOf(const BoundMapping& mapping, const RowChange& row);
 // Adds the values of the row's older version in the table. It requires `row.item`, and clears it.
 KeyHashes WithOlderItem(KeyHashes row, const api::Table& table,
                         const std::optional<client::Item>& older);
+// A key without its sort key reaches the whole partition.
+ReadReach ReachOfKey(const client::Key& key);
 std::vector<ReadReach> ReachesOf(const api::BarrierRequest& request);
 
 // Calls `take` for each note of the pair, in no order. A pair that never ran has none.

@@ -239,6 +239,38 @@ class UnfitKeys(Case):
         check("due < :d", None)
         self.assertNotEqual(self.status()["mappings"][0]["state"], "live")
 
+    def test_an_index_with_several_attributes(self):
+        def query(index):
+            return self.table.query(IndexName=index, KeyConditionExpression=Key("city").eq("rome"), ConsistentRead=True)["Count"]
+        self.world.fastpath.fastpath("table", "create", "joint", "--partition-key", "person:S", "--sort-key", "tag:S",
+                                     "--global-index", "shared=city:S,note:S", "--global-index", "sparse=city:S,a:S+b:S")
+        self.world.postgres.run("CREATE TABLE joint_notes (person text, tag text, note text, PRIMARY KEY (person, tag))")
+        self.init("joint", "person text, tag text, city text, a text, b text, PRIMARY KEY (person, tag)",
+                  "(1, 'ok', 'rome', 'a', 'b'), (1, '', 'rome', 'a', NULL)",
+                  '[[mapping]]\nname = "joint_notes"\nfrom = "joint_notes"\ninto = "joint"\n'
+                  'key = { person = "{person}", tag = "{tag}" }\n' + fresh_reads.FRESH)
+        self.sql("INSERT INTO @_notes VALUES (1, 'ok', 'hello'), (2, '', 'hello')")
+        self.assertEqual([fresh_reads.answer(lambda: query(index)) for index in ("shared", "sparse")], [1, 1])
+        self.sql("INSERT INTO @_notes VALUES (1, '', 'hello')")  # The two rows together belong in the index.
+        self.assert_refused(lambda: query("shared"))
+        self.assertEqual(fresh_reads.answer(lambda: query("sparse")), 1)
+
+    def test_a_row_that_went_before_a_repair_fails_no_read_during_it(self):
+        self.init("mended", "person text, tag text, score numeric, PRIMARY KEY (person, tag)",
+                  "(1, 'ok', 0), (1, '', 0), (2, 'nan', 0), (3, '', 0), (4, 'nan', 0), (5, '', 0), (5, repeat('x', 1100), 0)")
+        self.sql("UPDATE @ SET score = 'NaN' WHERE tag = 'nan';"
+                 "INSERT INTO @ SELECT '0-' || n, 'ballast' FROM generate_series(1, 4000) n")
+        self.wait()
+        self.daemon.end()
+        self.sql("DELETE FROM @ WHERE person = '2' OR tag = '' AND person <> '3'; UPDATE @ SET tag = 'ok' WHERE person = '3';"
+                 "ALTER TABLE @ ALTER score TYPE numeric USING score + 1")
+        self.daemon.start("--backfill-rows-per-second", "1")
+        self.assertIsNone(self.get(person="2", tag="nan"))
+        self.assertEqual([fresh_reads.answer(lambda: self.query(person))["Count"] for person in "123"], [1, 0, 1])
+        for person in "45":
+            self.assert_refused(lambda: self.query(person))
+        self.assertNotEqual(self.status()["mappings"][0]["state"], "live")
+
     def test_ranges_of_numbers(self):
         self.init("levels", "person text, n numeric, score numeric, PRIMARY KEY (person, n)", "(2, 9, 0), (2, 10, 'NaN'), (2, 100, 0)")
         n = Key("n")
