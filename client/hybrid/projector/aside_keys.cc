@@ -49,35 +49,53 @@ std::string PlaceOfHash(uint64_t hash) {
   return place;
 }
 
-// Adds the values of the terms that these rows can give to another mapping's row without an item.
-template <class Rows>
-void AddLentTerms(const Rows& rows, const ReadReach& read, std::set<uint64_t>& lent) {
-  for (const auto& each : rows) {
-    const auto has = [&](uint64_t hash) {
-      return std::ranges::binary_search(each.first.first, hash);
-    };
-    if (!has(requests::kAsideLacksOthers)) continue;
-    for (const requests::AsideTerm& term : read.terms) {
-      if (has(term.has) || has(requests::AsideDoubts(term.knows))) lent.insert(term.has);
-    }
+// A row's sorted hashes, and its value places.
+using RowValues = std::pair<std::vector<uint64_t>, std::string>;
+
+enum class TermFit : uint8_t {
+  kNever,
+  kPossible,
+  kLacks,  // The row has no item, and only another mapping's row can give it the attribute.
+};
+
+bool RowHasHash(const RowValues& row, uint64_t hash) {
+  return std::ranges::binary_search(row.first, hash);
+}
+
+TermFit FitOfTerm(const RowValues& row, const ReadReach& read, size_t index) {
+  const auto [knows, has] = read.terms[index];
+  if (!RowHasHash(row, knows)) {
+    const bool lacks = RowHasHash(row, requests::kAsideLacksOthers) &&
+                       !RowHasHash(row, requests::AsideDoubts(knows));
+    return lacks ? TermFit::kLacks : TermFit::kPossible;
+  }
+  if (!RowHasHash(row, has)) return TermFit::kNever;
+  if (read.hashed == knows) {
+    const SortPlaces segment{PlaceOfHash(read.scanned.first),
+                             PlaceOfHash(read.scanned.last) + '\0'};
+    if (!HasValuePlaceIn(row.second, requests::AsideDoubts(knows), segment)) return TermFit::kNever;
+  }
+  const bool ranged = index + 1 == read.terms.size();
+  return !ranged || HasValuePlaceIn(row.second, knows, read.range) ? TermFit::kPossible
+                                                                   : TermFit::kNever;
+}
+
+// Marks the terms that these rows can fulfil for another mapping's row without an item.
+void MarkLentTerms(const std::map<RowValues, size_t>& rows, const ReadReach& read,
+                   std::vector<bool>& lent) {
+  for (const auto& [row, count] : rows) {
+    if (!RowHasHash(row, requests::kAsideLacksOthers)) continue;
+    for (size_t i = 0; i < lent.size(); ++i)
+      lent[i] = lent[i] || FitOfTerm(row, read, i) == TermFit::kPossible;
   }
 }
 
-bool RowMayFulfilTerms(const std::vector<uint64_t>& hashes, std::string_view places,
-                       const std::set<uint64_t>& lent, const ReadReach& read) {
-  const auto has = [&](uint64_t hash) { return std::ranges::binary_search(hashes, hash); };
-  for (const requests::AsideTerm& term : read.terms) {
-    const bool lacks = has(requests::kAsideLacksOthers) &&
-                       !has(requests::AsideDoubts(term.knows)) && !lent.contains(term.has);
-    if ((has(term.knows) || lacks) && !has(term.has)) return false;
+bool RowMayFulfilTerms(const RowValues& row, const std::vector<bool>& lent, const ReadReach& read) {
+  for (size_t i = 0; i < lent.size(); ++i) {
+    const TermFit fit = FitOfTerm(row, read, i);
+    if (fit == TermFit::kNever || (fit == TermFit::kLacks && !lent[i])) return false;
   }
-  if (read.hashed && has(*read.hashed)) {
-    const SortPlaces segment{PlaceOfHash(read.scanned.first),
-                             PlaceOfHash(read.scanned.last) + '\0'};
-    if (!HasValuePlaceIn(places, requests::AsideDoubts(*read.hashed), segment)) return false;
-  }
-  const uint64_t last = read.terms.back().knows;
-  return !has(last) || HasValuePlaceIn(places, last, read.range);
+  return true;
 }
 
 model::HashRange PartitionsOfIndexRead(const ReadReach& read) {
@@ -172,13 +190,13 @@ bool AsideKeys::MeetsIndex(const std::string& mapping, const std::vector<std::st
     if (known && !attributes.with.contains(term.has)) return false;
   }
   const auto fulfils = [&](const auto& partition) {
-    std::set<uint64_t> lent;
+    std::vector<bool> lent(read.terms.size());
     for (const Attributes* other : others) {
       const auto rows = other->alike.find(partition.first);
-      if (rows != other->alike.end()) AddLentTerms(rows->second, read, lent);
+      if (rows != other->alike.end()) MarkLentTerms(rows->second, read, lent);
     }
     return std::ranges::any_of(partition.second, [&](const auto& each) {
-      return RowMayFulfilTerms(each.first.first, each.first.second, lent, read);
+      return RowMayFulfilTerms(each.first, lent, read);
     });
   };
   const auto& alike = attributes.alike;
