@@ -284,7 +284,8 @@ class Core {
   void SendBarriersSoon();
   void SendBarrier(const std::string& table, Barriers& barriers);
   void OnBarrier(const std::string& table, uint64_t serial, bool vetted, api::Reply reply);
-  // During a copy, a read by key gets a barrier of its own. False: the read names no keys.
+  // During a copy, or beside rows that are set aside, a read gets a barrier with its own keys or
+  // terms. False: the read has none that could help.
   bool AwaitKeyedBarrier(Op& op, std::string_view table);
   void OnKeyedBarrier(OpId id, const std::string& table, api::Reply reply);
   bool Excuse(Op& op, std::shared_ptr<const api::Reply> failure);
