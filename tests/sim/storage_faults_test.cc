@@ -392,6 +392,7 @@ TEST_F(StorageFaults, Case17_AReadThatWaitsAtAReplicaWhichStopsIsAnsweredSoon) {
   ForEachSeed(kSeeds, [&](uint64_t seed) {
     StartCluster(Calm(seed, /*groups=*/1));
     for (const char* key : {"harmed", "awaited"}) EXPECT_TRUE(Ok(PutOnce(key)));
+    RunFor(kSecond);  // A follower that lacks the client's writes would wait for a new leader.
     bool waits = false;
     fabric().Meddle([&](HostId, HostId to, std::string& frame) {
       api::Request request;
