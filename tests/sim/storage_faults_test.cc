@@ -415,7 +415,7 @@ TEST_F(StorageFaults, Case17_AReadThatWaitsAtAReplicaWhichStopsIsAnsweredSoon) {
     };
     const Micros begin = Now();
     EXPECT_TRUE(Ok(simulation().Await(both, 5 * kSecond)));
-    EXPECT_LT(Now() - begin, kSecond / 5);
+    EXPECT_LT(Now() - begin, kSecond / 20);  // After 100 ms the client asks a follower unprompted.
     EXPECT_TRUE(waits);
     for (size_t node = 0; node < 3; ++node) cluster().NoteFailedReplicas(node);
     EXPECT_EQ(cluster().TakeFailures().size(), 1u);
