@@ -1,7 +1,9 @@
-"""Tests how bench/all writes its page, on made-up results."""
+"""Tests how bench/all resumes and writes its page, on made-up results."""
 
 import json
 import pathlib
+import re
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -194,6 +196,51 @@ class PageTest(unittest.TestCase):
 
     def test_the_real_page_marks_each_block_once(self):
         self.assertCountEqual(page.BLOCK.findall((BENCH / "README.md").read_text(encoding="utf-8")), page.BLOCKS)
+
+
+class ResumeTest(unittest.TestCase):
+    """Runs a copy of bench/all, beside benchmarks that only print their arguments."""
+
+    def setUp(self):
+        self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for folder in ("bench", "cluster"):
+            shutil.copytree(BENCH.parent / folder, self.root / folder)
+        for script in re.findall(r"^  part \S+ (\S+)", (BENCH / "all").read_text(), re.MULTILINE):
+            self.write_program(f"bench/{script}", 'echo "$@"')
+        for program in ("fastpathd", "fastpath-fsync-rate"):
+            self.write_program(program, "echo 5000")
+        self.page, self.out = self.root / "page.md", self.root / ".build/figures"
+        self.page.write_text("<!-- machine -->\n")
+
+    def write_program(self, name, command):
+        (self.root / name).write_text(f"#!/bin/sh\n{command}\n")
+        (self.root / name).chmod(0o755)
+
+    def run_all(self, *options):
+        return subprocess.run([self.root / "bench/all", "--page", self.page, "--bin", self.root, *options], capture_output=True, text=True)
+
+    def test_only_a_failed_part_is_repeated_and_the_page_names_each_commit(self):
+        self.write_program("bench/triggers", "exit 1")
+        self.assertIn("these parts failed: triggers.", self.run_all().stderr)
+        machine, syncs, commit = (self.out / "run.txt").read_text().splitlines()
+        (self.out / "run.txt").write_text(f"{machine}\n{syncs}\nabc1234\n")
+        for script in ("triggers", "mirror"):
+            self.write_program(f"bench/{script}", "echo later")
+        for _ in range(2):
+            done = self.run_all("--resume")
+            self.assertEqual(done.returncode, 0, done.stderr)
+            self.assertEqual([path.name for path in self.out.glob("*.txt") if path.read_text() == "later\n"], ["triggers.txt"])
+            self.assertIn(f"Commit abc1234, then {commit}.\n", self.page.read_text())
+        self.run_all()
+        self.assertEqual((self.out / "mirror.txt").read_text(), "later\n")
+
+    def test_it_needs_a_run_of_this_machine(self):
+        self.assertIn("holds no run", self.run_all("--resume").stderr)
+        self.out.mkdir(parents=True)
+        (self.out / "run.txt").write_text("96 cores\n5000\nabc1234\n")
+        done = self.run_all("--resume")
+        self.assertEqual((done.returncode, self.page.read_text()), (1, "<!-- machine -->\n"))
+        self.assertIn("on another machine: 96 cores", done.stderr)
 
 
 if __name__ == "__main__":
