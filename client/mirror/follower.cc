@@ -66,10 +66,10 @@ Follower::Shards::value_type* Follower::AwaitDueShard(std::unique_lock<std::mute
     }
     const Clock::time_point now = Clock::now();
     if (first != nullptr && first->second.due <= now) return first;
-    const Clock::time_point latest = now + timing_.Of(kReadPause);
-    stopped_.wait_until(lock, stop_,
-                        first == nullptr ? latest : std::min(latest, first->second.due),
-                        [] { return false; });
+    // A copy: the wait reads its deadline without the lock, when the shard may have been retired.
+    Clock::time_point until = now + timing_.Of(kReadPause);
+    if (first != nullptr) until = std::min(until, first->second.due);
+    stopped_.wait_until(lock, stop_, until, [] { return false; });
   }
   return nullptr;
 }

@@ -325,6 +325,19 @@ TEST_F(Mirror, ChildrenAreReadFromTheirBeginningHoweverLateTheyAreListed) {
   EXPECT_EQ(runner->report().gaps, 0);
 }
 
+// The pauses are so short that a shard often retires before all of its waiting readers have woken.
+// AddressSanitizer finds a reader that still uses it.
+TEST_F(Mirror, AShardMayRetireWhileReadersWaitForIt) {
+  timing.speed = 2000;
+  ASSERT_TRUE(Follow());
+  for (int round = 1; round <= 150; ++round) {
+    from.Split(1);
+    from.Put("k0", Count(round));
+    ASSERT_TRUE(Eventually([&] { return from.items() == to.items(); }));
+  }
+  EXPECT_EQ(runner->report().gaps, 0);
+}
+
 TEST_F(Mirror, AnExpiredIteratorIsNoGap) {
   ASSERT_TRUE(Follow());
   for (int round = 1; round <= 2; ++round) {
