@@ -64,6 +64,11 @@ function(fastpath_units)
 endfunction()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_BUILD_TYPE STREQUAL "Release" AND NOT FASTPATH_OPTIMIZE STREQUAL "0")
   set(FASTPATH_COLD_OPTIONS -Og -Wno-maybe-uninitialized) # At this level the warning is mostly wrong.
+  if(CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 13 AND CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64"
+     AND FASTPATH_OPTIMIZE GREATER_EQUAL 2)
+    # -O2 implies these, and a newer GCC refuses the precompiled header unless they agree.
+    list(APPEND FASTPATH_COLD_OPTIONS -munroll-only-small-loops -mvzeroupper)
+  endif()
 endif()
 
 # fastpath_hot_first(PROGRAM libraries...): the linker keeps its first copy of an inline function or a template. So the

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Builds the checkout and passes the short run in a root of Debian 13, which has a newer compiler, libraries, Python and
 # PostgreSQL. The root sees the checkout read-only. It stays below .build, so the next run compiles only what changed.
+# A warning of the compiler is a failure.
 #   debian13_test.sh ROOT [COMMAND...]     the command replaces tests/run, such as: tests/run --failed
 # The exit code is 77 if this machine cannot make such a root; the script says why.
 set -euo pipefail
@@ -34,6 +35,7 @@ cp /etc/resolv.conf /etc/hosts "$kept/builder/etc"
 
 (($#)) || set -- tests/run
 step "in Debian 13: $*"
-unshare --mount --pid --ipc --fork --kill-child bash -ec "$(declare -f enter); enter \"\$@\"" - "$kept/builder" "$root" "$@" ||
-  fail "that root's .build is $kept/builder/build. To run a command there: $0 $root COMMAND"
+unshare --mount --pid --ipc --fork --kill-child bash -ec "$(declare -f enter); enter \"\$@\"" - "$kept/builder" "$root" "$@" 2>&1 |
+  tee "$kept/output.log" || fail "that root's .build is $kept/builder/build. To run a command there: $0 $root COMMAND"
+! grep -E 'warning: .*\[-W' "$kept/output.log" || fail 'its compiler warns'
 step passed
