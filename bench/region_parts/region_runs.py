@@ -200,7 +200,8 @@ def import_slow_items(setting: Setting, cluster: Any, table: str) -> int:
 
 def slow_row(setting: Setting, label: str, mbit: int, sent: int, seconds: float, remark: str) -> str:
     return row(f"{label} {setting.megabytes} MB over {mbit} Mbit/s",
-               f"{sent / setting.megabytes / 1e6:.2f} times the bytes, at {8 * setting.megabytes / seconds / mbit:.2f} of the rate", remark)
+               f"{sent / setting.megabytes / 1e6:.2f} times the items' bytes, "
+               f"at {8 * setting.megabytes / seconds / mbit:.2f} of the link's rate", remark)
 
 
 def slow(setting: Setting) -> Iterator[str]:
@@ -225,7 +226,7 @@ def slow(setting: Setting) -> Iterator[str]:
                 merged = link["merged"]
                 wrong += time.monotonic() > began + 3 and merged < count and (healthy or link["state"] == "UNREACHABLE")
             yield slow_row(setting, "catching up with", mbit, regions.proxy.carried()[1], time.monotonic() - began,
-                           f"{wrong} looks found it healthy or unreachable meanwhile")
+                           f"{wrong} status checks wrongly called it healthy or unreachable")
 
 
 def slow_copy(setting: Setting) -> Iterator[str]:

@@ -199,10 +199,12 @@ def fresh(folder: pathlib.Path) -> Iterator[str]:
     output = Output(folder, "fresh")
     busy, idle, failed, stale, checked = (cells[1] for cells in output.rows("most statements|[a-z]+ fresh reads"))
     _, saved_ms, of_busy, of_occasional, *_ = output.row("a fresh GetItem")
-    yield (f"A commit and a fresh GetItem take {short(number(saved_ms))} ms; SQL takes {short(number(output.row('SQL')[1]))}.\n"
-           f"The first is {of_busy} of a busy caller's time with `/wait`, and {of_occasional} of an occasional one's.\n"
-           f"PostgreSQL keeps {output.row('fresh readers')[2]} of its commit rate beside as many ordinary reads.\n"
-           f"It gets at most {busy} rounds and flushes a second, and {idle} without readers.\n"
+    yield (f"A commit and then a read take {short(number(saved_ms))} ms with a fresh GetItem, "
+           f"and {short(number(output.row('SQL')[1]))} ms with SQL.\n"
+           f"Compared with `/wait`, fresh reads take {of_busy} times as long for a busy caller, "
+           f"and {of_occasional} times for an occasional one.\n"
+           f"Beside fresh reads, PostgreSQL commits {output.row('fresh readers')[2]} times as fast as beside ordinary reads.\n"
+           f"For fresh reads the pair sends PostgreSQL at most {busy} statements a second, and {idle} while nobody reads.\n"
            f"{failed} reads failed, and {stale} of {checked} checked ones were stale.")
     yield header("joined pages/s, relative to SQL", "1 caller", "64", "512 callbacks")
     for state in ("quiet", "changing"):
@@ -236,8 +238,9 @@ def triggers(folder: pathlib.Path) -> Iterator[str]:
     trigger = Output(folder, "triggers")
     rate, *delivery = numbers(trigger.row("from a write")[1])
     yield (f"At {short(rate)} writes a second, a trigger's handler has a record {latency(*delivery)} ms after the write began.\n"
-           f"An empty handler ends {short(number(trigger.row('beside')[2]))} ms after {short(number(trigger.row('beside')[1]))} "
-           f"writes a second, and drains {short(number(trigger.row('a backlog')[1]))} records a second.")
+           f"When a load of {short(number(trigger.row('beside')[1]))} writes a second ends, "
+           f"an empty handler catches up within {short(number(trigger.row('beside')[2]))} ms.\n"
+           f"It drains a backlog at {short(number(trigger.row('a backlog')[1]))} records a second.")
 
 
 def archive(folder: pathlib.Path) -> Iterator[str]:

@@ -112,10 +112,10 @@ class PageTest(unittest.TestCase):
         self.keep("fresh", [fresh_table.tables(self.folder)])
         text, _, quiet, changing = page.fresh(self.folder)
         self.assertEqual(text.splitlines(), [
-            "A commit and a fresh GetItem take 1.50 ms; SQL takes 0.30.",
-            "The first is 0.75 of a busy caller's time with `/wait`, and 0.30 of an occasional one's.",
-            "PostgreSQL keeps 0.90 of its commit rate beside as many ordinary reads.",
-            "It gets at most 940 rounds and flushes a second, and 0 without readers.",
+            "A commit and then a read take 1.50 ms with a fresh GetItem, and 0.30 ms with SQL.",
+            "Compared with `/wait`, fresh reads take 0.75 times as long for a busy caller, and 0.30 times for an occasional one.",
+            "Beside fresh reads, PostgreSQL commits 0.90 times as fast as beside ordinary reads.",
+            "For fresh reads the pair sends PostgreSQL at most 940 statements a second, and 0 while nobody reads.",
             "1,007 reads failed, and 3 of 1,260 checked ones were stale."])
         self.assertEqual(quiet, "| 0 changes/s | 1.00 | 3.00 | 8.00 |")
         self.assertEqual(changing, "| 500 changes/s | 0.05 | 1.20 | 0.25 |")
@@ -155,7 +155,8 @@ class PageTest(unittest.TestCase):
         self.keep("triggers", trigger_runs.table([trigger_runs.Round(1000, p50_ms, 12.34, 9990, 25, 30, 81234, 5) for p50_ms in (1, 2, 9)]))
         self.assertEqual("".join(page.triggers(self.folder)).splitlines(), [
             "At 1,000 writes a second, a trigger's handler has a record 2.00/12.3 ms after the write began.",
-            "An empty handler ends 25.0 ms after 9,990 writes a second, and drains 81,200 records a second."])
+            "When a load of 9,990 writes a second ends, an empty handler catches up within 25.0 ms.",
+            "It drains a backlog at 81,200 records a second."])
 
     def test_the_archive_shows_medians_and_the_worst_age(self):
         rounds = [dict(plain=rate, archived=0.9 * rate, ratio=0.9, peak=rate, oldest_s=age_s, items=1, rows=1, changes=1, memory=1)
