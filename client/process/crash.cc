@@ -9,9 +9,9 @@
 #include <algorithm>
 #include <atomic>
 #include <charconv>
+#include <chrono>
 #include <cstdlib>
 #include <cstring>
-#include <ctime>
 #include <exception>
 #include <new>
 #include <span>
@@ -148,7 +148,7 @@ void OnCrash(int number, siginfo_t* info, void* context) {
   alarm(kHandlerLimit_s);
   const bool sent = info->si_code <= 0 && info->si_pid != getpid();
   CrashLine line;
-  line.Add("crash time=").Add(static_cast<uint64_t>(std::time(nullptr)));
+  line.Add("crash time=").Add(CrashClockSeconds());
   line.Add(" signal=SIG").Add(sigabbrev_np(number));
   line.Add(" cause=").Add(sent ? "sent" : out_of_memory ? "memory" : "bug");
   line.Add(" build=").Add(BuildId());
@@ -204,6 +204,12 @@ void RecordCrashes() {
 void SetCrashListener(const CrashListener* listener) { crash_listener = listener; }
 
 void PrepareThreadForCrash() { thread_local const HandlerStack stack; }
+
+// Not time(), which the tests' shifted clock does not reach.
+uint64_t CrashClockSeconds() {
+  using Wall = std::chrono::system_clock;
+  return static_cast<uint64_t>(Wall::to_time_t(Wall::now()));
+}
 
 const std::string& BuildId() { return Loaded().build_id; }
 

@@ -46,6 +46,9 @@ void SetCrashListener(const CrashListener* listener);  // Null: none.
 // Lets another thread than the main one record an overflow of its stack.
 void PrepareThreadForCrash();
 
+// The Unix time that stamps a record, and tells its age. A signal handler may call it.
+uint64_t CrashClockSeconds();
+
 const std::string& BuildId();  // The linker's, in hexadecimal. It names the file of symbols.
 
 }  // namespace fastpath::process

@@ -6,7 +6,6 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <chrono>
 #include <cstring>
 #include <utility>
 
@@ -29,12 +28,6 @@ static_assert((kApplyCrashesKept + 2 * kOtherEndsKept + 1) * process::CrashLine:
               kCrashFileBytes);
 constexpr uint64_t kCrashShown_s = 86'400;
 constexpr uint64_t kUncleanEndShown_s = 3'600;
-
-// Not time(), which the tests' shifted clock does not reach.
-uint64_t CrashClockSeconds() {
-  using Wall = std::chrono::system_clock;
-  return static_cast<uint64_t>(Wall::to_time_t(Wall::now()));
-}
 
 std::string RecordField(const std::string& record, const std::string& name) {
   const size_t found = record.find(" " + name + "=");
@@ -107,7 +100,7 @@ void CrashFile::Open(const std::string& data, bool counts_unclean_ends) {
   if (absl::StrContains(before, kRunningLine)) {
     if (counts_unclean_ends) {
       spdlog::warn("last_run_ended_uncleanly");
-      records_.push_back(absl::StrCat("unclean time=", CrashClockSeconds()));
+      records_.push_back(absl::StrCat("unclean time=", process::CrashClockSeconds()));
     }
   } else if (!absl::StrContains(before, kEndedLine) && !records_.empty()) {
     spdlog::error("last_run_crashed record=\"{}\"", records_.back());
@@ -127,7 +120,7 @@ void CrashFile::Open(const std::string& data, bool counts_unclean_ends) {
 void CrashFile::MarkCleanEnd() const { Keep(kEndedLine); }
 
 void CrashFile::Describe(bool with_records, api::ProcessStatus& status) const {
-  const uint64_t now_s = CrashClockSeconds();
+  const uint64_t now_s = process::CrashClockSeconds();
   const Identity* identity = identity_;
   for (const std::string& record : records_) {
     if (with_records) status.add_records(record);

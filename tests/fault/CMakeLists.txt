@@ -77,6 +77,7 @@ foreach(suite crashes poison blocked_log held_version)
   set_tests_properties(fault_${suite} PROPERTIES TIMEOUT 900 LABELS "slow;rocksdb" ENVIRONMENT
     "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>;FASTPATH_CRASH_SHIM=$<TARGET_FILE:fastpath_crash_shim>;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/support")
 endforeach()
+set_property(TEST fault_crashes APPEND PROPERTY ENVIRONMENT "FASTPATH_SHIFTED_CLOCK=$<TARGET_FILE:release_shifted_clock>")
 fastpath_needs(fault_blocked_log PROGRAMS fastpath-pair)
 
 add_test(NAME fault_names COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/names_test.py)

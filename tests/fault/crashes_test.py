@@ -1,6 +1,7 @@
 """A crash leaves a record, a warning and a bug report, all without users' data (cluster/CRASHES.md)."""
 
 import json
+import os
 import signal
 import threading
 import unittest
@@ -46,6 +47,14 @@ class Crashes(WithNodes):
         [stopped] = json.loads(node.fastpath("--timeout", "1", "cluster", "report", "--data", node.data))["folders"]
         self.assertIn("signal=SIGBUS cause=sent", stopped["records"][2])
         self.assertIn("cannot read", node.run("cluster", "report", "--data", self.here).stderr)
+
+    def test_a_crash_is_stamped_and_aged_by_the_same_clock(self):
+        self.node.end()
+        self.node.variables.update(LD_PRELOAD=os.environ["FASTPATH_SHIFTED_CLOCK"], RELEASE_CLOCK_SHIFT_S=str(2 * 86400))
+        self.node.start()
+        self.node.end(signal.SIGBUS)
+        self.node.start()
+        self.assertEqual(self.node.metric("recent_crashes"), 1)
 
     def end_in_apply(self, bug, times):
         self.node.call("DeleteItem", Key=key_of(0), **planted(bug))
