@@ -131,7 +131,7 @@ def measure(stores: Sequence[Store], workload: str, options: argparse.Namespace)
         store.take_turn(way, result, [pid for other in stores if other is not store for pid in other.servers])
     for store, way, result in turns:
         if options.steps and not way.in_python:
-            result.highest = highest_rate(result.peak.rate(), options.steps, partial(store.run, way, workload, options.seconds))
+            result.highest = highest_rate(result.median_peak(), options.steps, partial(store.run, way, workload, options.seconds))
     return [result for _, _, result in turns]
 
 

@@ -25,6 +25,9 @@ class Result:
     rates: list[float] = field(default_factory=list)  # Each round's peak.
     others: list[float] = field(default_factory=list)  # The processors that the resting stores used during each peak.
 
+    def median_peak(self) -> float:
+        return statistics.median(self.rates or [self.peak.rate()])
+
     @staticmethod
     def parse(line: str) -> "Result":
         fields = json.loads(line)
@@ -83,7 +86,7 @@ def full_load(results: list[Result]) -> Iterator[str]:
     for result in results:
         highest = "" if result.highest is None else with_ratio(result.highest, base.highest or 0) if result.highest else "none found"
         yield row(result.way + (f", pool of {result.pool}" if result.pool else ""), highest,
-                  with_ratio(result.peak.rate(), base.peak.rate()), *costs(result.peak, base.peak))
+                  with_ratio(result.median_peak(), base.median_peak()), *costs(result.peak, base.peak))
 
 
 def rounds(results: list[Result]) -> Iterator[str]:

@@ -192,7 +192,7 @@ def join_upkeep(folder: pathlib.Path) -> Iterator[str]:
     page = Output(folder, "join")
     alone, paired = page.row("changes alone"), page.row("changes and the pair")
     yield (f"Without readers, {alone[2]} changes a second take {alone[1]} of a core in PostgreSQL, "
-           f"and {paired[1]} with the pair.")
+           f"and {paired[1]} with the pair.\nThe pair's daemon then takes another {paired[4]} of a core, and the nodes {paired[5]}.")
 
 
 def fresh(folder: pathlib.Path) -> Iterator[str]:
@@ -249,11 +249,14 @@ def archive(folder: pathlib.Path) -> Iterator[str]:
 
 def application(folder: pathlib.Path) -> Iterator[str]:
     output = Output(folder, "application")
-    yield from output.matches(r"^All on .*")
-    yield header("workload", "store", "equal load: p50/p99 ms", "alone: p50/p99 ms", "peak per second", "callers' µs", "servers' µs",
-                 "equal load: callers'/servers' µs")
     tables = {lines[0].split("|")[1].strip(): [[cell.strip() for cell in line.split("|")[1:-1]] for line in lines[2:]]
               for lines in map(str.splitlines, output.matches(r"(?:^\|.*\n)+"))}
+    peers = ", ".join(output.matches(r"^- \w+: (\w+ [\d.]+),"))
+    failures = "; ".join(f"{cells[-2]} ({title}, {cells[0]})" for title in output.matches(r"^\| ([^|]+) \|.* failed \| stale gets")
+                         for cells in tables[title] if cells[-2] != "none")
+    yield f"The versions are {peers}. " + (f"Operations failed: {failures}." if failures else "No operation failed.")
+    yield header("workload", "store", "equal load: p50/p99 ms", "alone: p50/p99 ms", "peak per second", "callers' µs", "servers' µs",
+                 "equal load: callers'/servers' µs")
     for workload in output.matches(r"^\| (\w+), full load"):
         equal, lone = ({way: f"{p50.split()[0]}/{p99.split()[0]}" for way, p50, p99, *_ in tables.get(f"{workload}, {load}", [])}
                        for load in ("equal load", "a lone caller"))

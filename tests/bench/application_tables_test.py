@@ -5,6 +5,7 @@ import json
 import math
 import pathlib
 import sys
+import tempfile
 import types
 import unittest
 from unittest import mock
@@ -14,6 +15,7 @@ from application_parts.application_ledger import torn_sales, wrong_rows  # noqa:
 from application_parts.application_runs import Store, check_answers, highest_rate, measure  # noqa: E402
 from application_parts.application_tables import Result, tables  # noqa: E402
 from application_parts.application_tallies import Run  # noqa: E402
+from reports import page  # noqa: E402
 
 
 def tally(micros: dict[int, int], stale: int = 0, unanswered: int = 0, **failures: int) -> dict[str, object]:
@@ -61,6 +63,19 @@ class Tables(unittest.TestCase):
             "| ours | 50 (1.00) | 90 (1.00) | 1,000 (1.00) | 200 (1.00) | none | 3 of 200 |",
             "| theirs, pool of 8 | 300 (6.00) | 360 (4.00) | 250 (0.25) | 50 (0.25) | none | 0 of 400 |",
             "| x | none found | 0 (0.00) |  |  | 5 Timeout |  |"])
+
+    def test_one_stalled_round_does_not_decide_the_peak(self) -> None:
+        results = [Result("C", way, Run(), sum(map(run, rates), Run()), rates=rates, others=[0])
+                   for way, rates in (("ours", [100, 10, 130]), ("theirs", [200, 210, 190]))]
+        self.assertRegex(tables(results), r"\| ours \|  \| 100 \(1.00\) .*\n\| theirs \|  \| 200 \(2.00\) ")
+
+    def test_the_page_names_the_versions_and_every_failure(self) -> None:
+        good, bad = run(99, read=tally({500: 99})), run(999, read=tally({500: 999}, Timeout=2))
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for peak, sentence in ((good, "No operation failed."), (bad, "Operations failed: 2 Timeout (A, full load, ours).")):
+            text = tables([Result("A", "ours", good, peak)])
+            (folder / "application.txt").write_text(f"- postgres: PostgreSQL 18.6, primary\n- valkey: Valkey 9.1.0, primary\n\n{text}\n")
+            self.assertEqual(next(page.application(folder)), f"The versions are PostgreSQL 18.6, Valkey 9.1.0. {sentence}")
 
     def test_stores_alternate_and_python_has_no_open_loop(self) -> None:
         def run_of(store: Store, way: object, workload: str, seconds: float, rate: float = 0, in_flight: int = 64) -> Run:

@@ -59,9 +59,9 @@ class PageTest(unittest.TestCase):
         self.assertIn("| 64 writes | 12,000 (0.50/12.3) | 7,000 (0.50/12.3) | 8,000 ", list(page.rates(self.folder))[1])
 
     def test_an_application_gets_one_row_for_each_store_and_workload(self):
-        self.keep("application", ["All on 2 cores.", "", "| mix, equal load | p50 ms | p99 ms | callers | servers |",
-                                  "|---|---|---|---|---|",
-                                  "| postgres | 0.50 (0.25) | failed | 410 (0.50) | 1,030 (0.70) |", "",
+        self.keep("application", ["- postgres: PostgreSQL 18.6, primary", "",
+                                  "| mix, equal load | p50 ms | p99 ms | callers | servers | failed | stale gets |", "|---" * 7 + "|",
+                                  "| postgres | 0.50 (0.25) | failed | 410 (0.50) | 1,030 (0.70) | 9 Timeout |  |", "",
                                   "| mix, equal load: p50/p99 ms | sale |", "|---|---|", "",
                                   "| mix, a lone caller | p50 ms | p99 ms |", "|---|---|---|", "| python | 0.20 (1.00) | 0.90 (1.00) |", "",
                                   "| mix, full load | limited | peak | callers | servers |", "|---|---|---|---|---|",
@@ -87,6 +87,7 @@ class PageTest(unittest.TestCase):
             "| 64 | SQL, synchronous standby | 4,000 (0.10/2.00) | 1.00 | 400 | none |",
             "| 64 | item, synchronous standby | 18,000 (0.10/2.00) | 4.50 | 50.0 | 4.00/40.0 |"])
         self.assertIn("500 changes a second take 1.50 of a core in PostgreSQL, and 0.40", *page.join_upkeep(self.folder))
+        self.assertIn("another 0.20 of a core, and the nodes 0.30.", *page.join_upkeep(self.folder))
 
     def test_fresh_reads_show_ratios_of_medians_the_worst_load_and_every_fault(self) -> None:
         def keep_rounds(side: str, **fields: tuple[float, float, float]) -> None:
