@@ -70,6 +70,10 @@ def latency(p50_ms: float, p99_ms: float) -> str:
     return f"{short(p50_ms)}/{short(p99_ms)}"
 
 
+def failures_sentence(failures: list[str]) -> str:
+    return f"Operations failed: {'; '.join(failures)}." if failures else "No operation failed."
+
+
 def machine(folder: pathlib.Path) -> Iterator[str]:
     hardware, syncs, commit = Output(folder, "run").text.splitlines()
     yield f"**The machine:** {hardware}; {short(number(syncs))} fdatasyncs of 4 KiB a second. Commit {commit}."
@@ -131,7 +135,7 @@ def index_writes(folder: pathlib.Path) -> Iterator[str]:
 
 def size(folder: pathlib.Path) -> Iterator[str]:
     small, *_, large = Output(folder, "size").rows(r"\d")
-    yield (f"With {large[0]} items instead of {small[0]}, writes keep {large[2]} of their rate and strong reads {large[4]}.\n"
+    yield (f"With {large[0]} items instead of {small[0]}, writes run {large[2]} times as fast, and strong reads {large[4]} times.\n"
            f"A node then uses {large[5]} of memory, and its engine {large[6]} of disk.")
 
 
@@ -252,9 +256,9 @@ def application(folder: pathlib.Path) -> Iterator[str]:
     tables = {lines[0].split("|")[1].strip(): [[cell.strip() for cell in line.split("|")[1:-1]] for line in lines[2:]]
               for lines in map(str.splitlines, output.matches(r"(?:^\|.*\n)+"))}
     peers = ", ".join(output.matches(r"^- \w+: (\w+ [\d.]+),"))
-    failures = "; ".join(f"{cells[-2]} ({title}, {cells[0]})" for title in output.matches(r"^\| ([^|]+) \|.* failed \| stale gets")
-                         for cells in tables[title] if cells[-2] != "none")
-    yield f"The versions are {peers}. " + (f"Operations failed: {failures}." if failures else "No operation failed.")
+    failures = [f"{cells[-2]} ({title}, {cells[0]})" for title in output.matches(r"^\| ([^|]+) \|.* failed \| stale gets")
+                for cells in tables[title] if cells[-2] != "none"]
+    yield f"The versions are {peers}. {failures_sentence(failures)}"
     yield header("workload", "store", "equal load: p50/p99 ms", "alone: p50/p99 ms", "peak per second", "callers' µs", "servers' µs",
                  "equal load: callers'/servers' µs")
     for workload in output.matches(r"^\| (\w+), full load"):
@@ -284,8 +288,9 @@ def mirror(folder: pathlib.Path) -> Iterator[str]:
 def background(folder: pathlib.Path) -> Iterator[str]:
     measured = Output(folder, "background")
     usual = measured.row("usual")
+    failures = [f"{failed} ({part})" for part, *_, failed in measured.rows(r"[a-z-]+ \|") if failed != "0"]
     yield (f"At {measured.row('[0-9,]+ requests')[0]}, the usual p99 is {usual[3]} ms for reads "
-           f"and {usual[5]} ms for writes.")
+           f"and {usual[5]} ms for writes.\n{failures_sentence(failures)}")
     yield header("beside", "items a second", "reads' p99 / usual", "writes' p99 / usual")
     for part, items, _, _, reads, _, writes, *_ in measured.rows(r"(?!usual)[a-z-]+ \|"):
         yield row(f"`{part}`", short(number(items)), reads, writes)

@@ -175,9 +175,19 @@ class PageTest(unittest.TestCase):
                 "move": run(6, 30), "move-ms": [5000], "after-move": run(4, 15)}
         self.keep("background", background_table.under_load(runs, 50000, 12000, ["fill-own", "move"]))
         usual, _, fill, move = page.background(self.folder)
-        self.assertEqual(usual, "At 12,000 requests a second, the usual p99 is 2.00 ms for reads and 10.00 ms for writes.")
+        self.assertEqual(usual, "At 12,000 requests a second, the usual p99 is 2.00 ms for reads and 10.00 ms for writes.\n"
+                                "No operation failed.")
         self.assertEqual(fill, "| `fill-own` | 12,500 | 1.50 | 1.20 |")
         self.assertEqual(move, "| `move` | 10,000 | 1.50 | 2.00 |")
+        runs["usual"][0]["unknown"], runs["move"][0]["refused"] = 1, 500
+        self.keep("background", background_table.under_load(runs, 50000, 12000, ["fill-own", "move"]))
+        self.assertIn("Operations failed: 1 (usual); 500 (move).", next(page.background(self.folder)))
+
+    def test_a_page_with_missing_figures_is_written_but_the_command_fails(self):
+        done, text = self.render_by_command("<!-- size -->\nold\n")
+        self.assertEqual(done.returncode, 1)
+        for told in (text, done.stderr):
+            self.assertIn("the part `size` did not finish", told)
 
     def test_data_beyond_memory_is_compared_or_said_to_be_skipped(self):
         rates = {("fastpath", "reads"): 3000, ("postgres", "reads"): 2000, ("fastpath", "writes"): 500, ("postgres", "writes"): 1000}
