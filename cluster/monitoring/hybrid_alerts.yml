@@ -94,7 +94,8 @@ groups:
           description: >-
             The latest verification found attributes that are missing, extra or of another type.
             fastpath-pair verify names them. Stop the program that writes them, or set protect =
-            true in the mapping. Then run fastpath-pair verify --repair.
+            true in the mapping. Then fastpath-pair verify --repair overwrites or removes these
+            attributes, so that they equal PostgreSQL's columns.
 
       - alert: FastpathWriteBehindFails
         expr: >-
@@ -163,7 +164,8 @@ groups:
             their rows.
           description: >-
             fastpath-pair mode shows the entity. Do not let Fastpath serve it yet. Find the cause
-            with fastpath-pair verify, and correct the items with --repair.
+            with fastpath-pair verify. With --repair it overwrites the items' mapped attributes with
+            PostgreSQL's values, and removes them from the mapping's items that have no row.
 
       - alert: FastpathEntityPaused
         expr: >-

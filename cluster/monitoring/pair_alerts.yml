@@ -92,7 +92,7 @@ groups:
             {{ $labels.job }} holds drafts back, since their keys were deleted and have new rows.
           description: >-
             fastpath-pair owed --held prints the drafts. Write the values that belong to the new rows
-            with --write, and give up the others with --discard.
+            with --write, and delete the others for good with --discard.
 
       - alert: FastpathPairNotStreaming
         expr: >-
@@ -122,7 +122,8 @@ groups:
             PostgreSQL keeps all its log until the slot is read again, or until
             max_slot_wal_keep_size is reached. Then the slot is lost, and all rows are copied again.
             Get the daemon to run. If that takes longer than PostgreSQL's disk allows, drop the slot:
-            SELECT pg_drop_replication_slot('fastpath'). The next start then copies all rows.
+            SELECT pg_drop_replication_slot('fastpath'). The next start then copies all rows,
+            and ends each written draft that differs from its column.
 
       - alert: FastpathPairSlotNearlyLost
         expr: >-
@@ -291,8 +292,9 @@ groups:
             were last compared: {{ $value }}.
           description: >-
             See what differs: fastpath-pair verify. Look for a program that writes these attributes
-            to Fastpath itself; protect = true in the mapping refuses that. Then write the items as
-            the rows are: fastpath-pair verify --repair.
+            to Fastpath itself; protect = true in the mapping refuses that. Then fastpath-pair
+            verify --repair overwrites the items' mapped attributes with PostgreSQL's values, and
+            removes them from the mapping's items that have no row.
 
       # Only for pairs that were there a day ago. A mapping whose rows are copied again counts as not
       # verified, so the best of the day is taken.

@@ -156,7 +156,8 @@ void AddBackfill(CLI::App& app, Exit& exit) {
   added->add_option("mapping", command->mapping, "The mapping's name")->required();
   added->add_flag("--no-wait", command->no_wait, "Request the copy and exit without waiting");
   added->add_flag("--adopt", command->adopt,
-                  "Take items with mapped attributes for the mapping's own, such as imported ones");
+                  "Take all items with mapped attributes for the mapping's own, such as imported "
+                  "ones. Those without a row lose these attributes");
   added
       ->add_option("--remove", command->remove,
                    "Remove a formerly mapped attribute that a restore has brought back")

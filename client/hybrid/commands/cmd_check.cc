@@ -11,6 +11,7 @@
 #include "client/hybrid/projector/targets.h"
 #include "client/hybrid/setup/admission.h"
 #include "client/hybrid/setup/check.h"
+#include "client/hybrid/setup/check_claims.h"
 #include "client/hybrid/setup/shared_tables.h"
 #include "client/hybrid/state/left_columns.h"
 #include "client/hybrid/write_behind/check_drafts.h"
@@ -73,14 +74,34 @@ absl::Status CompareWithPairs(client::Client& client, const PairConfig& config,
   return absl::OkStatus();
 }
 
+absl::Status CompareWithItems(Postgres& postgres, client::Client& client, const PairConfig& config,
+                              Readiness& found) {
+  Records records(client, config.postgres.slot);
+  const auto refused = CheckClaims(postgres, records, config);
+  if (!refused.ok()) return refused.status();
+  for (const auto& [claimant, why] : *refused) {
+    std::erase(found.fine, "mapping " + claimant.binding->name() + " fits");
+    found.lacks.push_back({.what = why.what, .remedy = why.remedy});
+  }
+  return absl::OkStatus();
+}
+
 // Fastpath need not run yet.
-void CheckPairIsOurs(PairConfig config, const std::string& file, Readiness& found) {
+void CheckFastpath(Postgres& postgres, PairConfig config, const std::string& file,
+                   Readiness& found) {
   config.fastpath.deadline = kCheckAwaitsFastpath;
   absl::StatusOr<client::Client> client = client::Client::Connect(config.fastpath);
-  const absl::Status asked =
+  absl::Status asked =
       client.ok() ? CompareWithPairs(*client, config, file, found) : client.status();
   if (!asked.ok())
     found.notes.push_back("it is unknown whether another pair has this `slot`: " + Words(asked));
+  if (client.ok() && !absl::IsUnavailable(asked))
+    asked = CompareWithItems(postgres, *client, config, found);
+  if (!asked.ok()) {
+    found.notes.push_back(
+        "it is unknown whether a mapping would overwrite values that programs wrote: " +
+        Words(asked));
+  }
 }
 
 // Returns notes. Without Fastpath no column is excused.
@@ -118,7 +139,7 @@ Exit RunCheck(CheckCommand& command) {
       !drafts.ok()) {
     return Refused(drafts);
   }
-  if (command.file) CheckPairIsOurs(*command.file, command.config, *readiness);
+  if (command.file) CheckFastpath(*postgres, *command.file, command.config, *readiness);
   const std::string text = command.script ? Script(*readiness) : Describe(*readiness);
   PrintText(stdout, text);
   if (readiness->ready()) {

@@ -1,20 +1,26 @@
+#include <algorithm>
 #include <chrono>
 #include <cstdio>
 #include <memory>
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "client/client.h"
 #include "client/hybrid/commands/commands.h"
 #include "client/hybrid/modes/guards.h"
 #include "client/hybrid/modes/move.h"
 #include "client/hybrid/postgres/postgres.h"
 #include "client/hybrid/postgres/print.h"
+#include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/projector/slot.h"
+#include "client/hybrid/projector/targets.h"
 #include "client/hybrid/setup/admission.h"
 #include "client/hybrid/state/records.h"
+#include "client/hybrid/write_behind/backlog.h"
 #include "client/hybrid/write_behind/end_drafts.h"
 #include "partition/requests/fresh.h"
 
@@ -75,6 +81,39 @@ absl::Status TellOfFreshTables(client::Client& client, const std::string& pair) 
   return absl::OkStatus();
 }
 
+// A table that only has the name in the file keeps the drafts of its own pair.
+absl::StatusOr<std::vector<Mapping>> OwnMappings(client::Client& client, const PairConfig& config) {
+  const absl::StatusOr<std::vector<api::Table>> tables = TablesThatMayOwe(client, config.mappings);
+  if (!tables.ok()) return tables.status();
+  std::vector<Mapping> own = config.mappings;
+  for (const api::Table& table : *tables) {
+    const absl::Status status = CheckOwnDrafts(client, table, config.mappings);
+    if (status.ok()) continue;
+    if (!absl::IsFailedPrecondition(status)) return status;
+    Say(absl::StrCat("the table ", table.name(),
+                     " has drafts of another pair, and stays as it is"));
+    std::erase_if(own, [&](const Mapping& mapping) { return mapping.into == table.name(); });
+  }
+  return own;
+}
+
+absl::Status TellOfProtection(client::Client& client, const std::vector<Mapping>& mappings) {
+  const auto tables = client.ListTables().Wait();
+  if (!tables.ok()) return ToStatus(tables.failure(), "list the tables");
+  for (const api::Table& table : *tables) {
+    if (table.protected_attributes().empty() ||
+        std::ranges::count(mappings, table.name(), &Mapping::into) == 0)
+      continue;
+    const std::string update = absl::StrCat("`fastpath table update ", table.name());
+    Say(absl::StrCat("programs still cannot write the protected attributes of ", table.name(), " (",
+                     Printable(absl::StrJoin(table.protected_attributes(), ", ")),
+                     "). To end the protection of them all, run ",
+                     table.fresh_pair().empty() ? "" : update + " --no-fresh`, and then ", update,
+                     " --project`. A later `run` overwrites their changes to the rows' items"));
+  }
+  return absl::OkStatus();
+}
+
 absl::Status Drop(const PairConfig& config, const DropCommand& command) {
   absl::StatusOr<client::Client> client = client::Client::Connect(config.fastpath);
   if (!client.ok()) return client.status();
@@ -95,7 +134,9 @@ absl::Status Drop(const PairConfig& config, const DropCommand& command) {
     const absl::Status left = LeaveSlot(*postgres, config.postgres.slot);
     return left.ok() ? TellOfFreshTables(*client, records.pair()) : left;
   }
-  const absl::StatusOr<std::vector<std::string>> ended = EndDrafts(*client, config.mappings);
+  const absl::StatusOr<std::vector<Mapping>> mappings = OwnMappings(*client, config);
+  if (!mappings.ok()) return mappings.status();
+  const absl::StatusOr<std::vector<std::string>> ended = EndDrafts(*client, *mappings);
   if (!ended.ok()) return ended.status();
   for (const std::string& table : *ended) Say(absl::StrCat("ended write-behind of ", table));
   if (!ended->empty()) {
@@ -110,8 +151,9 @@ absl::Status Drop(const PairConfig& config, const DropCommand& command) {
           Guards(*postgres, records.pair(), mapping.name, kWritersLimit).Remove(Guard::kDrafts);
   }
   if (status.ok()) status = TellOfFreshTables(*client, records.pair());
+  if (status.ok()) status = TellOfProtection(*client, *mappings);
   if (!status.ok() || !command.forget) return status;
-  status = ForgetVersions(*postgres, config.mappings);
+  status = ForgetVersions(*postgres, *mappings);
   if (status.ok()) status = records.Forget();
   if (status.ok()) Say("deleted the pair's state in Fastpath");
   return status;
@@ -125,7 +167,8 @@ void AddDrop(CLI::App& app, Exit& exit) {
       "drop", "Leave PostgreSQL: drop the pair's replication slot and publication");
   AddConfigOption(*added, command->config);
   added->add_flag("--forget", command->forget,
-                  "Also delete saved positions, mappings and rows set aside; items stay");
+                  "Also delete saved positions, mappings, notes of rows set aside, and held and "
+                  "ended drafts; items stay");
   added
       ->add_flag("--slot-only", command->slot_only,
                  "Drop only the slot, as before a major upgrade; saves wait for the next `run`")

@@ -14,6 +14,7 @@
 #include "client/hybrid/commands/held_drafts.h"
 #include "client/hybrid/postgres/print.h"
 #include "client/hybrid/postgres/times.h"
+#include "client/hybrid/projector/targets.h"
 #include "client/hybrid/rows/receipts.h"
 #include "client/hybrid/setup/admission.h"
 #include "client/hybrid/state/records.h"
@@ -134,8 +135,9 @@ absl::StatusOr<Backlog> ServeOwed(const OwedCommand& command, client::Client& cl
                                   const PairConfig& config, const api::Table& table) {
   const std::string& name = table.name();
   absl::Status status;
-  if (command.write) status = WriteOwedNow(client, config, name);
-  if (command.wait)
+  if (command.write || command.discard) status = CheckOwnDrafts(client, table, config.mappings);
+  if (status.ok() && command.write) status = WriteOwedNow(client, config, name);
+  if (status.ok() && command.wait)
     status = DrainBacklog(client, name, std::chrono::seconds(command.timeout_s)).status();
   if (!status.ok()) return status;
   const auto print = [&](uint32_t, const client::OwedPage& page) {

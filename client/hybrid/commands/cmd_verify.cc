@@ -35,6 +35,7 @@ struct VerifyCommand {
   std::string sample = "100%";
   uint64_t rows_per_second = 0;
   bool repair = false;
+  bool remove_unknown = false;
   bool strict = false;
   bool watch = false;
   bool json = false;
@@ -120,6 +121,7 @@ VerifyOptions OptionsOf(const PairConfig& config, const VerifyCommand& command) 
   options.sample.seed = static_cast<uint64_t>(std::chrono::system_clock::now().time_since_epoch() /
                                               std::chrono::seconds(1));
   options.repair = command.repair;
+  options.remove_unknown = command.remove_unknown;
   options.rows_per_second = command.rows_per_second;
   if (command.watch && options.rows_per_second == 0) options.rows_per_second = kWatchRowsPerSecond;
   return options;
@@ -177,7 +179,13 @@ void AddVerify(CLI::App& app, Exit& exit) {
         return ReadPercent(text, part);
       })
       ->capture_default_str();
-  added->add_flag("--repair", command->repair, "Rewrite differing items from PostgreSQL's rows");
+  added->add_flag("--repair", command->repair,
+                  "Overwrite differing items with PostgreSQL's values, and remove the mapped "
+                  "attributes from the mapping's items that have no row");
+  added
+      ->add_flag("--remove-unknown", command->remove_unknown,
+                 "Also remove them from items that the mapping never wrote, such as a program's")
+      ->needs("--repair");
   added->add_flag("--strict", command->strict,
                   "Also fail while any row is set aside, a draft is held, or a written draft "
                   "differs from its column");

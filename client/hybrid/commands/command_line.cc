@@ -37,6 +37,7 @@ int RunCommandLine(int argc, char** argv, const char* version) {
   AddMode(app, exit);
   AddShape(app, exit);
   AddReadOnly(app, exit);
+  AddAllowOverwrite(app, exit);
   AddUse(app, exit);
   AddDrop(app, exit);
   return usage::Parse(app, argc, argv) == usage::Parsed::kWrong ? kUsage : exit;

@@ -32,6 +32,7 @@ void AddSetAside(CLI::App& app, Exit& exit);
 void AddMode(CLI::App& app, Exit& exit);
 void AddShape(CLI::App& app, Exit& exit);
 void AddReadOnly(CLI::App& app, Exit& exit);
+void AddAllowOverwrite(CLI::App& app, Exit& exit);
 void AddUse(CLI::App& app, Exit& exit);
 void AddDrop(CLI::App& app, Exit& exit);
 

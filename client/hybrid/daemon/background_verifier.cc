@@ -64,8 +64,9 @@ struct BackgroundVerifier::Found {
     }
     if (left == 0) return;
     spdlog::error(
-        "rows_differ mapping={} different={} remedy=\"fastpath-pair verify {} --repair\" first: {}",
-        name, left, name, first_left);
+        "rows_differ mapping={} different={} remedy=\"`fastpath-pair verify {}` lists them. {}\" "
+        "first: {}",
+        name, left, name, kRepairWarning, first_left);
   }
 };
 

@@ -366,6 +366,18 @@ absl::StatusOr<const Mappings::Bindings*> Follower::BindingsOf(uint32_t relation
   return &bindings;
 }
 
+absl::StatusOr<const Mappings::Bindings*> Follower::BindingsFor(const RowChange& change) {
+  while (true) {
+    absl::StatusOr<const Mappings::Bindings*> bindings = BindingsOf(change.relation);
+    if (!bindings.ok()) return bindings;
+    const auto lacking = std::ranges::find_if(
+        (*bindings)->list, [&](const BindingPtr& binding) { return binding->Withholds(change); });
+    if (lacking == (*bindings)->list.end()) return bindings;
+    if (absl::Status status = mappings_.OnWithheldValue((*lacking)->name()); !status.ok())
+      return status;
+  }
+}
+
 absl::Status Follower::TakeTruncate(const Truncate& truncate) {
   position_.ordinal += 2;
   for (const uint32_t relation : truncate.relations) {
@@ -385,7 +397,7 @@ absl::Status Follower::TakeTruncate(const Truncate& truncate) {
 absl::Status Follower::TakeRow(const RowChange& change) {
   position_.ordinal += 2;
   counters_.changes.Note(change.relation, begin_.commit);
-  const auto bindings = BindingsOf(change.relation);
+  const auto bindings = BindingsFor(change);
   if (!bindings.ok()) return bindings.status();
   for (const BindingPtr& binding : (*bindings)->list) {
     if (absl::Status status = Project(binding, change); !status.ok()) return status;

@@ -91,6 +91,8 @@ class Follower {
   absl::Status OnHistory(bool same);
   // The mappings that take the open transaction's rows of a relation.
   absl::StatusOr<const Mappings::Bindings*> BindingsOf(uint32_t relation);
+  // None of them withholds a value of the row.
+  absl::StatusOr<const Mappings::Bindings*> BindingsFor(const RowChange& change);
   absl::Status On(const Arrival& arrival);
   absl::Status Take(const Message& message);
   absl::Status TakeBegin(const Begin& begin);

@@ -111,6 +111,7 @@ Mappings::Mappings(const PairConfig& config, Modes modes, const PostgresOptions&
       waiting_(waiting),
       counters_(counters),
       entries_(EntriesOf(config, modes_)),
+      clearances_(postgres, records),
       survey_(
           EndedBy(postgres, closed_.get_token()), config.postgres.publication,
           ProjectedPart(config, modes_).mappings,
@@ -169,8 +170,10 @@ absl::Status Mappings::Publish(bool new_pair) {
     std::lock_guard lock(mutex_);
     TakeFindings();
     const bool needed = new_pair || !survey_.published();
-    const absl::Status status = needed ? CheckAnyFits() : absl::OkStatus();
+    absl::Status status = needed ? CheckAnyFits() : absl::OkStatus();
     if (!status.ok()) return survey_.locked() ? absl::UnavailableError(status.message()) : status;
+    if (!mend) status = CheckClaimsOfNewPair();
+    if (!status.ok()) return status;
   }
   if (survey_.published()) return absl::OkStatus();
   return absl::FailedPreconditionError(
@@ -238,8 +241,8 @@ absl::Status Mappings::StopForgotten() {
     }
     record.generation = generation_;
     record.cause = cause::kLeft;
-    record.reason = FastpathLeads(modes_.Of(name).mode) ? "Fastpath leads it"
-                                                        : "the mapping file no longer has it";
+    record.reason =
+        FastpathLeads(modes_.Of(name).mode) ? kLedReason : "the mapping file no longer has it";
     spdlog::warn("mapping_left mapping={} reason=\"{}\"", name, record.reason);
     if (absl::Status status = records_.Stop(name, record); !status.ok()) return status;
     left_.push_back(name);
@@ -297,6 +300,7 @@ absl::Status Mappings::LookLocked() {
       status = Judge(*entry);
     }
     entry->judged = status.ok();
+    UseUpConsent(*entry);
   }
   for (Entry& entry : entries_) NoteCleanLook(entry);
   SaveKnownRows();
@@ -337,6 +341,7 @@ absl::Status Mappings::Judge(Entry& entry) {
 
   const MappingRecord& before = entry.record;
   MappingRecord record = Proved(before, entry.proof(), FingerprintOf(entry.proof(), timeline_));
+  record.led = NamesWithout(std::move(record.led), entry.withheld);
   record.space = entry.space;
   record.secrets = LateSecrets(before, record.fingerprint, entry.proof());
   // A table that was restored with its fences may have items from before a change of the key.
@@ -358,8 +363,9 @@ absl::Status Mappings::Judge(Entry& entry) {
   if (record.state == State::kLive && !record.sweep) record.prefixes = prefixes;
   if (record.state == State::kLive) record.seeded = SeededNames(entry.mapping);
   if (record.seeded == before.seeded && record.prefixes == before.prefixes &&
-      record.fingerprint == before.fingerprint && record.tolerated == before.tolerated &&
-      record.space == before.space && record.secrets == before.secrets) {
+      record.led == before.led && record.fingerprint == before.fingerprint &&
+      record.tolerated == before.tolerated && record.space == before.space &&
+      record.secrets == before.secrets) {
     return absl::OkStatus();
   }
   absl::Status status = records_.SaveFingerprint(entry.mapping.name, record);
@@ -372,6 +378,7 @@ std::string Mappings::WhyCopy(const Entry& entry, const Fingerprint& now) {
   if (entry.skipped && record.state == State::kFilling && !record.repair.empty())
     return record.repair;
   if (entry.skipped || record.state == State::kStopped) return "it was stopped";
+  if (entry.consented) return "it may now overwrite values that programs wrote";
   if (record.generation != generation_) return "the pair has lost its place in PostgreSQL's log";
   // A crash or a failover has lost the end of the log after the copy was decided.
   if (record.shape_at > (record.begun != 0 ? record.begun : looked_at_)) {
@@ -457,7 +464,9 @@ void Mappings::Tell() {
     }
     for (const std::string& column : record.secrets)
       warnings.push_back(SecretWarning(entry.mapping, column));
-    const bool unready = !entry.unready.empty() && !entry.found.problem;
+    // The items are right while the stream withholds only NULLs.
+    const bool unready =
+        !entry.unready.empty() && !entry.found.problem && (entry.withheld.empty() || entry.skipped);
     if (unready && Clock::now() - entry.unready_since > kWarnOfUnreadyAfter) {
       warnings.push_back(absl::StrCat("mapping ", name, " ", entry.unready));
     }

@@ -3,6 +3,7 @@
 //
 //   mappings.cc           looks at the catalogue: stops a mapping, or begins a copy
 //   mappings_targets.cc   prepares the tables in Fastpath
+//   mappings_claims.cc    keeps a mapping from values that programs wrote
 //   mappings_stream.cc    binds the stream's descriptions of tables
 //   mappings_copies.cc    hands out the copies, and saves their progress
 //   mappings_drafts.cc    decides which drafts a repair doubts
@@ -29,6 +30,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "client/client.h"
+#include "client/hybrid/daemon/clearances.h"
 #include "client/hybrid/daemon/open_copy.h"
 #include "client/hybrid/daemon/preparations.h"
 #include "client/hybrid/daemon/survey.h"
@@ -52,7 +54,7 @@ class Mappings {
            client::Client& client, Records& records, WaitRoom& waiting, Counters& counters);
 
   // Proves the mappings and publishes their tables. FailedPrecondition: the pair is new, and no
-  // mapping can run.
+  // mapping can run or one needs consent.
   absl::Status Publish(bool new_pair);
   // Prepares Fastpath's tables, and notes what must be copied. FailedPrecondition: as Publish.
   // PostgreSQL has lost no commit since the generation `unbroken_since`.
@@ -83,6 +85,9 @@ class Mappings {
   // The next row of `table` comes from this partition.
   absl::Status OnPartition(uint32_t table, const Relation& partition,
                            const hybrid::Begin& transaction);
+  // A row has a value that its binding withholds. Afterwards the mapping takes the column, or a
+  // copy brings the row.
+  absl::Status OnWithheldValue(const std::string& name);
   absl::Status OnTruncate(const std::string& name, const Position& position);
   // True: a copy will bring the mapping's commits up to `at`, so its backlog can be dropped.
   absl::StatusOr<bool> CopyAgain(const std::string& name, const std::string& why, Lsn at);
@@ -167,6 +172,9 @@ class Mappings {
     Clock::time_point unready_since{};
     bool suspended = false;  // It needs a copy, which waits for that.
     bool unfenced = false;   // Its table had no projected row before it was prepared.
+    Names withheld = {};     // New attributes that it may not write until a search has ended.
+    bool restored = false;   // These two are as in its Clearance.
+    bool consented = false;
 
     std::string copied_run = {};  // This copy lacks only its sweep.
     bool sweeps_alone = false;
@@ -211,6 +219,11 @@ class Mappings {
   absl::Status PrepareTargets(std::vector<Entry*>& changed);
   absl::Status PrepareTable(const std::string& table, const std::vector<api::Table>& known,
                             Clock::time_point until);
+  std::vector<Claimant> ClaimantsOf(const api::Table& table) const;
+  absl::Status CheckClaimsOfNewPair();
+  // Removes the entries that must wait or stop. Returns their attributes that stay protected.
+  Names ClearClaims(const api::Table& table, std::vector<Entry*>& entries, Clock::time_point until);
+  void UseUpConsent(Entry& entry);
   static void NoteUnready(Entry& entry, const absl::Status& why);
   absl::Status Suspend(Entry& entry, const std::string& why, Blindness blindness);
   absl::Status NoteRestored(const std::string& table, const std::vector<api::Table>& known);
@@ -235,7 +248,8 @@ class Mappings {
   static bool SkipsRows(const Entry& entry, Lsn at);
   BindingPtr BindKeys(const Entry& entry, Relation relation) const;
   BindingPtr BindStream(const Entry& entry, size_t place, const Relation& relation) const;
-  BindingPtr WithRetired(const Entry& entry, BoundMapping rules, const Relation& relation) const;
+  std::shared_ptr<Binding> WithRetired(const Entry& entry, BoundMapping rules,
+                                       const Relation& relation) const;
   BindingPtr BindCopy(const Entry& entry) const;
   void NoteOpenCopy(Entry& entry) const;
   Job Claim(Entry& entry);
@@ -277,6 +291,7 @@ class Mappings {
   SharedTables shared_;
   RecoverableTables recoverable_{records_};
   Preparations preparations_{client_, [this](const api::Table&) { return CheckModes(); }};
+  Clearances clearances_;
 
   std::mutex told_mutex_;  // Taken after mutex_. It guards the facts that Tell has copied:
   std::map<std::string, Lsn> skipped_;

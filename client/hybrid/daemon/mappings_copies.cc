@@ -189,7 +189,8 @@ absl::Status Mappings::Confirm(Job& job, const Catalogue& seen) {
   std::lock_guard lock(mutex_);
   const Entry& entry = Find(job.name());
   if (entry.record.run != job.record.run || !entry.judged || !entry.fits()) return OutOfDate();
-  if (entry.locked || entry.proof().catalogue != PartOf(seen, entry.mapping)) {
+  if (entry.locked || !entry.withheld.empty() ||
+      entry.proof().catalogue != PartOf(seen, entry.mapping)) {
     return absl::AbortedError("the tables have changed since the snapshot");
   }
   job.proof = entry.found.proof;
@@ -215,7 +216,8 @@ absl::Status Mappings::Save(Job& job) {
 absl::Status Mappings::Finish(const Job& job) {
   std::lock_guard lock(mutex_);
   Entry& entry = Find(job.name());
-  if (entry.record.run != job.record.run || !entry.fits()) return OutOfDate();
+  if (entry.record.run != job.record.run || !entry.fits() || !entry.withheld.empty())
+    return OutOfDate();
   MappingRecord done = entry.record;
   done.sweep = job.record.sweep;
   done.prefixes = PrefixesOf(entry.mapping);
@@ -252,7 +254,8 @@ std::vector<BindingPtr> Mappings::Live() {
   std::vector<BindingPtr> live;
   for (const Entry& entry : entries_) {
     const bool copied = entry.record.state == MappingRecord::State::kLive && !entry.record.sweep;
-    if (copied && entry.judged && entry.fits()) live.push_back(BindCopy(entry));
+    if (copied && entry.judged && entry.fits() && entry.withheld.empty())
+      live.push_back(BindCopy(entry));
   }
   return live;
 }

@@ -6,7 +6,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/hybrid/daemon/mappings.h"
-#include "client/hybrid/projector/fingerprint.h"
 #include "client/hybrid/state/adoptions.h"
 
 namespace fastpath::hybrid {
@@ -52,12 +51,14 @@ absl::Status Mappings::NoteRetired(Entry& entry, const api::Table& restored) {
     if (ours && !Has(record.led, name)) record.led.push_back(name);
   }
   if (!tells) {
-    TellOfTable(counters_.notices, entry.mapping,
-                absl::StrCat(
-                    "is another one, and its items may have attributes that are no longer mapped (",
-                    absl::StrJoin(record.retired, ", "),
-                    "). Unless programs write them now, run `fastpath-pair backfill ",
-                    entry.mapping.name, " --adopt --remove ATTRIBUTE`"));
+    TellOfTable(
+        counters_.notices, entry.mapping,
+        absl::StrCat(
+            "is another one, and its items may have attributes that are no longer mapped (",
+            absl::StrJoin(record.retired, ", "),
+            "). Unless programs write them now, run `fastpath-pair backfill ", entry.mapping.name,
+            " --adopt --remove ATTRIBUTE`, which removes that attribute from all items of the "
+            "mapping's keys, and the mapped attributes from those without a row"));
   }
   return records_.SaveFingerprint(entry.mapping.name, record);
 }
@@ -65,29 +66,27 @@ absl::Status Mappings::NoteRetired(Entry& entry, const api::Table& restored) {
 absl::Status Mappings::NoteRestored(const std::string& table,
                                     const std::vector<api::Table>& known) {
   const auto there = std::ranges::find(known, table, &api::Table::name);
-  bool filled = false;
+  bool restored = false;
   for (Entry& entry : entries_) {
-    if (entry.mapping.into != table || !entry.fits()) continue;
-    // The rules cover the table's name. So does the shape, which older records have instead.
-    const Fingerprint& before = entry.record.fingerprint;
-    const Fingerprint now = FingerprintOf(entry.proof(), timeline_);
-    const bool same =
-        before.shape == now.shape ||
-        (before.facts.contains("rules") && before.facts.at("rules") == now.facts.at("rules"));
-    filled |= same;
+    if (entry.mapping.into != table) continue;
+    restored |= entry.restored;
+    if (!entry.fits() || !entry.unready.empty()) continue;
     if (there != known.end()) {
       if (absl::Status noted = NoteRetired(entry, *there); !noted.ok()) return noted;
-    } else if (same) {
+    } else if (HasSameRules({*entry.proof().rules, entry.proof().source.rows.relation},
+                            entry.record)) {
       TellOfTable(counters_.notices, entry.mapping,
                   "was deleted, and is made again from the rows alone. To restore it instead, set "
                   "await_restore = true in the mapping before the deletion");
     }
   }
-  if (there == known.end() || there->fence_space() != 0) return absl::OkStatus();
-  const absl::StatusOr<bool> restored = CameBackWithoutFences(client_, table, filled);
-  if (!restored.ok() || !*restored) return restored.status();
+  if (!restored || there->fence_space() != 0) return absl::OkStatus();
   for (const Entry& entry : entries_) {
     if (entry.mapping.into != table) continue;
+    // A mapping that cannot be bound now has had no search, and would find the table with fences.
+    const bool unbound = !entry.record.fingerprint.shape.empty() &&
+                         (entry.found.proof == nullptr || !entry.proof().rules);
+    if (!entry.restored && !unbound) continue;
     absl::Status noted = NoteAdoption(records_, entry.mapping.name, {.restored = true});
     if (!noted.ok()) return noted;
   }

@@ -224,18 +224,24 @@ BindingPtr Mappings::BindStream(const Entry& entry, size_t place, const Relation
   }
   // Such a column stays out even if it had a harmless type for a while.
   for (const std::string& name : proof.rules->left_secrets()) mapping.leave.push_back(name);
+  mapping.leave.insert(mapping.leave.end(), entry.withheld.begin(), entry.withheld.end());
   std::erase_if(mapping.leave, [&](const std::string& name) { return !sent(name); });
   Relation named = relation;  // Rows are read again under the table's present name.
   named.schema = mapping.schema;
   named.name = mapping.table;
   absl::StatusOr<BoundMapping> rules = hybrid::Bind(mapping, named, *types_);
-  return rules.ok() ? WithRetired(entry, *std::move(rules), named) : nullptr;
+  if (!rules.ok()) return nullptr;
+  const std::shared_ptr<Binding> binding = WithRetired(entry, *std::move(rules), named);
+  for (size_t i = 0; i < named.columns.size(); ++i) {
+    if (Has(entry.withheld, named.columns[i].name)) binding->withheld.push_back(i);
+  }
+  return binding;
 }
 
 // Attributes that the mapping owned under older rules are removed with its next rows, unless
 // another mapping of the same items owns them now.
-BindingPtr Mappings::WithRetired(const Entry& entry, BoundMapping rules,
-                                 const Relation& relation) const {
+std::shared_ptr<Binding> Mappings::WithRetired(const Entry& entry, BoundMapping rules,
+                                               const Relation& relation) const {
   std::vector<std::string> retired = entry.record.led;
   std::erase_if(retired, [&](const std::string& name) { return Has(rules.owned(), name); });
   // A sweep also reaches the items under the mapping's former keys.

@@ -109,13 +109,13 @@ absl::Status Mappings::PrepareTable(const std::string& table, const std::vector<
                                     Clock::time_point until) {
   const auto there = std::ranges::find(known, table, &api::Table::name);
   std::vector<Entry*> entries;
-  std::vector<BindingPtr> mappings;
   std::vector<const BoundMapping*> rules;
   for (Entry& entry : entries_) {
     if (entry.mapping.into != table) continue;
     entry.target.reset();
     if (!std::exchange(entry.unready, {}).empty()) until = {};
-    entry.awaits_restore = entry.suspended = false;
+    entry.awaits_restore = entry.suspended = entry.restored = false;
+    entry.withheld.clear();
     // A stopped mapping that has written items keeps its attributes protected.
     const bool has_items = !entry.record.fingerprint.shape.empty();
     if (entry.found.proof == nullptr || !entry.proof().rules || !(entry.fits() || has_items))
@@ -124,16 +124,22 @@ absl::Status Mappings::PrepareTable(const std::string& table, const std::vector<
         entry.fits() && (entry.unfenced || there == known.end() || there->fence_space() == 0);
     entries.push_back(&entry);
     rules.push_back(&*entry.proof().rules);
-    mappings.push_back(
-        std::make_shared<Binding>(Binding{*rules.back(), entry.proof().source.rows.relation}));
   }
   if (std::ranges::none_of(entries, &Entry::fits)) return absl::OkStatus();
   absl::Status status = recoverable_.Check(table, known);
   for (Entry* const entry : entries) entry->awaits_restore = !status.ok();
   if (status.ok()) status = CheckOwners(rules);
   for (const Entry* const entry : entries) status.Update(shared_.CheckNewcomer(entry->mapping));
+  const Names kept =
+      status.ok() && there != known.end() ? ClearClaims(*there, entries, until) : Names();
+  if (std::ranges::none_of(entries, &Entry::fits)) return absl::OkStatus();
+  std::vector<BindingPtr> mappings;
+  for (const Entry* const entry : entries) {
+    mappings.push_back(std::make_shared<Binding>(
+        Binding{*entry->proof().rules, entry->proof().source.rows.relation}));
+  }
   if (status.ok()) status = NoteRestored(table, known);
-  if (status.ok()) status = preparations_.Prepare(mappings, known, until);
+  if (status.ok()) status = preparations_.Prepare(mappings, kept, known, until);
   if (!absl::IsFailedPrecondition(status) && !absl::IsUnavailable(status)) return status;
   for (Entry* const entry : entries) {
     absl::IsUnavailable(status) ? NoteUnready(*entry, status) : RefuseTarget(*entry, status);

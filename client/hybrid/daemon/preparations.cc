@@ -25,7 +25,7 @@ bool Preparations::Busy(const std::string& table) const {
          found->second.running.wait_for(std::chrono::seconds(0)) != std::future_status::ready;
 }
 
-absl::Status Preparations::Prepare(const std::vector<BindingPtr>& mappings,
+absl::Status Preparations::Prepare(const std::vector<BindingPtr>& mappings, const Names& kept,
                                    const std::vector<api::Table>& known,
                                    std::chrono::steady_clock::time_point until) {
   const std::string& name = mappings.front()->mapping.mapping().into;
@@ -33,11 +33,11 @@ absl::Status Preparations::Prepare(const std::vector<BindingPtr>& mappings,
   if (Busy(name)) return absl::UnavailableError(table.why);
   // An earlier success does not count, since the mappings or the table may have changed since.
   absl::Status status = table.running.valid() ? table.running.get() : absl::OkStatus();
-  if (IsTargetReady(mappings, known)) {
+  if (IsTargetReady(mappings, kept, known)) {
     status = absl::OkStatus();
   } else if (status.ok()) {
-    std::packaged_task<absl::Status()> task([this, mappings] {
-      return PrepareTarget(client_, mappings, current_, kPreparingStepLimit);
+    std::packaged_task<absl::Status()> task([this, mappings, kept] {
+      return PrepareTarget(client_, mappings, kept, current_, kPreparingStepLimit);
     });
     table.running = task.get_future();
     tasks_.Add(name, std::move(task));

@@ -23,7 +23,7 @@ class Preparations {
 
   // As PrepareTarget. Unavailable: the table was not ready by `until`. Call it again when the table
   // is no longer Busy.
-  absl::Status Prepare(const std::vector<BindingPtr>& mappings,
+  absl::Status Prepare(const std::vector<BindingPtr>& mappings, const Names& kept,
                        const std::vector<api::Table>& known,
                        std::chrono::steady_clock::time_point until);
   bool Busy(const std::string& table) const;

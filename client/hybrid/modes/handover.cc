@@ -67,7 +67,7 @@ absl::Status VerifyAtRest(ModeSession& session, const EntityTable& table, bool a
         "the store that leads afterwards");
   }
   return absl::FailedPreconditionError(
-      "the stores differ: `fastpath-pair verify --repair` corrects the items");
+      absl::StrCat("the stores differ: see `fastpath-pair verify`. ", kRepairWarning));
 }
 
 absl::Status CopyDrafts(ModeSession& session, const EntityTable& table) {

@@ -51,8 +51,8 @@ absl::Status SwitchShape(ModeSession& session, const Mapping& entity, const Mapp
   if (!status.ok()) return status;
   report.End(totals);
   if (totals.differences > 0) {
-    return absl::FailedPreconditionError(absl::StrCat("the stores differ: `fastpath-pair verify ",
-                                                      shape.name, " --repair` corrects the items"));
+    return absl::FailedPreconditionError(absl::StrCat(
+        "the stores differ: see `fastpath-pair verify ", shape.name, "`. ", kRepairWarning));
   }
   EntityMode now = session.modes().Of(entity.name);
   now.shape = shape.name == entity.name ? "" : shape.name;

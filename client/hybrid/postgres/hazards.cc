@@ -149,6 +149,11 @@ std::string Hazard::Text() const {
   return AsUtf8(absl::StrCat(what, ". What to do: ", sql.empty() ? remedy : sql));
 }
 
+Names NamesWithout(Names names, const Names& others) {
+  std::erase_if(names, [&](const std::string& name) { return Has(others, name); });
+  return names;
+}
+
 bool Has(const Names& names, const std::string& name) {
   return std::ranges::find(names, name) != names.end();
 }

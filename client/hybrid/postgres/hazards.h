@@ -57,5 +57,6 @@ Hazards UseHazards(const Publication& publication, const Family& family, const T
 // The ids of the unique indexes that keep two rows from having equal values in `columns`.
 std::vector<uint32_t> UniqueWithin(const Family& family, const Names& columns);
 bool Has(const Names& names, const std::string& name);
+Names NamesWithout(Names names, const Names& others);
 
 }  // namespace fastpath::hybrid

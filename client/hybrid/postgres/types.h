@@ -18,7 +18,7 @@ inline constexpr uint32_t kBool = 16, kBytea = 17, kInt8 = 20, kInt2 = 21, kInt2
                           kInt4 = 23, kText = 25, kOid = 26, kOidVector = 30, kJson = 114,
                           kBox = 603, kFloat4 = 700, kFloat8 = 701, kMoney = 790, kVarchar = 1043,
                           kDate = 1082, kTimestamp = 1114, kTimestamptz = 1184, kNumeric = 1700,
-                          kJsonb = 3802;
+                          kUuid = 2950, kJsonb = 3802;
 }  // namespace oid
 
 // The field comments name the columns of pg_type that they hold.

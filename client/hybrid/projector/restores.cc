@@ -6,7 +6,6 @@
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/projector/targets.h"
 #include "client/hybrid/state/record_fields.h"
-#include "partition/model/lost_fences.h"
 
 namespace fastpath::hybrid {
 
@@ -54,15 +53,6 @@ absl::Status RecoverableTables::Check(const std::string& name,
       " of Fastpath was deleted, and had point-in-time recovery or await_restore. ",
       "Restore it with `fastpath backup restore PLACE --table ", name,
       "` (from an archive with `--at latest`), or make an empty one with `fastpath table create`"));
-}
-
-absl::StatusOr<bool> CameBackWithoutFences(client::Client& client, const std::string& table,
-                                           bool filled) {
-  const auto found = client.DescribeTable(table).Wait();
-  if (found.code() == api::TABLE_NOT_FOUND) return false;
-  if (!found.ok()) return ToStatus(found.failure(), absl::StrCat("look at the table ", table));
-  if (found->fence_space() != 0 || !(filled || model::HasLostFences(*found))) return false;
-  return HasItems(client, table);
 }
 
 }  // namespace fastpath::hybrid

@@ -32,9 +32,4 @@ class RecoverableTables {
   std::optional<std::set<std::string>> names_;  // As they are saved. Nothing: not read yet.
 };
 
-// Whether the table has items that were projected once, and no fences. Call it before
-// PrepareTarget, which ends that state. `filled`: a mapping has filled a table of this name before.
-absl::StatusOr<bool> CameBackWithoutFences(client::Client& client, const std::string& table,
-                                           bool filled);
-
 }  // namespace fastpath::hybrid

@@ -220,8 +220,8 @@ class Sweeping {
   }
 
   bool LooksLikeRow(const client::Item& item) const {
-    return keys_.Read(item) && (rules_.exists.empty() ? HasPartOfRow(rules_, owned_, item)
-                                                      : ClaimsRow(rules_, owned_, item));
+    return keys_.ReadOfRow(item) && (rules_.exists.empty() ? HasPartOfRow(rules_, owned_, item)
+                                                           : ClaimsRow(rules_, owned_, item));
   }
 
   Records& records_;
@@ -330,7 +330,8 @@ absl::StatusOr<Adoption> SafeAdoption(Records& records, const Mapping& mapping, 
         "the restored table ", mapping.into,
         " may have items of deleted rows. Another pair writes ",
         "it too, so they stay. If that pair has other keys or attributes, run `fastpath-pair ",
-        "backfill --adopt` for each mapping of both"));
+        "backfill --adopt` for each mapping of both. It removes the mapped attributes from every ",
+        "item whose key fits the mapping and has no row, whoever wrote it"));
   }
   notices.Warn("adoption of " + mapping.name, std::move(warnings));
   return adoption;

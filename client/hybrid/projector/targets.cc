@@ -26,20 +26,16 @@ absl::Status Fit(client::Client& client, const Binding& mapping, const api::Tabl
                  const api::Table& there, std::chrono::milliseconds limit) {
   const std::string place =
       absl::StrCat(mapping.mapping.mapping().place, ": the table ", there.name(), " of Fastpath ");
-  if (KeyWords(wanted) != KeyWords(there)) {
-    return absl::FailedPreconditionError(
-        absl::StrCat(place, "has the key (", KeyWords(there), "), but the mapping ", mapping.name(),
-                     " makes (", KeyWords(wanted), "): change its `key`, or name another table"));
-  }
+  if (absl::Status fits = CheckKey(mapping, there); !fits.ok()) return fits;
   if (!wanted.fresh_pair().empty() && !there.ttl_attribute().empty()) {
     return absl::FailedPreconditionError(absl::StrCat(
         place, "expires by `", there.ttl_attribute(), "`, which `fresh` excludes: run ",
         "`fastpath table update ", there.name(), " --no-ttl`"));
   }
   if (there.ttl_grace_s() != 0) {
-    return absl::FailedPreconditionError(
-        absl::StrCat(place, "keeps expired items, which a mapping excludes: run ",
-                     "`fastpath table update ", there.name(), " --ttl-grace 0`"));
+    return absl::FailedPreconditionError(absl::StrCat(
+        place, "keeps expired items, which a mapping excludes: run ", "`fastpath table update ",
+        there.name(), " --ttl-grace 0`, which deletes those that it keeps now"));
   }
   if (wanted.ttl_attribute().empty() || wanted.ttl_attribute() == there.ttl_attribute()) {
     return absl::OkStatus();
@@ -129,26 +125,10 @@ absl::Status CheckOnlyPair(client::Client& client, const api::Table& table,
     other = *std::move(found);
   }
   if (other.empty()) return absl::OkStatus();
-  return absl::FailedPreconditionError(absl::StrCat(
-      mapping.place, ": the table ", table.name(), " of Fastpath belongs to the pair ", other,
-      ", and a table with fresh reads can have only one. If that pair is gone, run `fastpath-pair "
-      "drop --forget` with its file, and `fastpath table update ",
-      table.name(), " --no-fresh`"));
-}
-
-// A second pair would end the first one's write-behind.
-absl::Status CheckOwnDrafts(client::Client& client, const api::Table& table,
-                            const Mapping& mapping) {
-  if (table.write_behind().attributes().empty()) return absl::OkStatus();
-  Records records(client, mapping.pair);
-  const absl::StatusOr<std::string> other = records.OtherPairOf(table.space());
-  if (!other.ok() || other->empty()) return other.status();
-  const absl::StatusOr<std::optional<MappingRecord>> own = records.ReadMapping(mapping.name);
-  if (!own.ok() || own->value_or(MappingRecord()).space == table.space()) return own.status();
-  return absl::FailedPreconditionError(absl::StrCat(
-      mapping.place, ": the table ", table.name(), " of Fastpath has drafts of the pair ", *other,
-      ". Name another table in `into`. If that pair is gone, run `fastpath-pair drop --forget` "
-      "with its file"));
+  return absl::FailedPreconditionError(
+      absl::StrCat(mapping.place, ": the table ", table.name(), " of Fastpath belongs to the pair ",
+                   other, ", and a table with fresh reads can have only one. ", kForgetAdvice,
+                   ". Then run `fastpath table update ", table.name(), " --no-fresh`"));
 }
 
 absl::Status SetFreshPair(client::Client& client, const api::Table& table, const Mapping& mapping,
@@ -163,8 +143,8 @@ absl::Status SetFreshPair(client::Client& client, const api::Table& table, const
   return ChangeTable(client, std::move(change), alone, limit);
 }
 
-std::set<std::string> ProtectedBy(const std::vector<BindingPtr>& mappings) {
-  std::set<std::string> protect;
+std::set<std::string> ProtectedBy(const std::vector<BindingPtr>& mappings, const Names& kept) {
+  std::set<std::string> protect(kept.begin(), kept.end());
   for (const BindingPtr& mapping : mappings) {
     if (!mapping->mapping.mapping().protect) continue;
     protect.insert(mapping->mapping.owned().begin(), mapping->mapping.owned().end());
@@ -174,12 +154,42 @@ std::set<std::string> ProtectedBy(const std::vector<BindingPtr>& mappings) {
 
 }  // namespace
 
-bool IsTargetReady(const std::vector<BindingPtr>& mappings, const std::vector<api::Table>& known) {
+absl::Status CheckKey(const Binding& mapping, const api::Table& table) {
+  const std::string wanted = KeyWords(mapping.mapping.Definition());
+  if (wanted == KeyWords(table)) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(
+      mapping.mapping.mapping().place, ": the table ", table.name(), " of Fastpath has the key (",
+      KeyWords(table), "), but the mapping ", mapping.name(), " makes (", wanted,
+      "): change its `key`, or name another table"));
+}
+
+absl::Status CheckOwnDrafts(client::Client& client, const api::Table& table,
+                            const std::vector<Mapping>& mappings) {
+  const auto first = std::ranges::find(mappings, table.name(), &Mapping::into);
+  if (table.write_behind().attributes().empty() || first == mappings.end()) return absl::OkStatus();
+  Records records(client, first->pair);
+  absl::Status unread;  // A cluster without any pair has no table of records.
+  for (const Mapping& mapping : mappings) {
+    if (mapping.into != table.name()) continue;
+    const absl::StatusOr<std::optional<MappingRecord>> own = records.ReadMapping(mapping.name);
+    if (own.ok() && *own && (*own)->space == table.space()) return absl::OkStatus();
+    unread.Update(own.status());
+  }
+  const absl::StatusOr<std::string> other = records.OtherPairOf(table.space());
+  if (!other.ok() || other->empty()) return other.status();
+  if (!unread.ok()) return unread;
+  return absl::FailedPreconditionError(absl::StrCat(
+      first->place, ": the table ", table.name(), " of Fastpath has drafts of the pair ", *other,
+      ". Name another table in `into`. ", kForgetAdvice));
+}
+
+bool IsTargetReady(const std::vector<BindingPtr>& mappings, const Names& kept,
+                   const std::vector<api::Table>& known) {
   const auto found =
       std::ranges::find(known, mappings.front()->mapping.mapping().into, &api::Table::name);
   if (found == known.end()) return false;
   const api::Table& table = *found;
-  const std::set<std::string> protect = ProtectedBy(mappings);
+  const std::set<std::string> protect = ProtectedBy(mappings, kept);
   const bool fits = std::all_of(mappings.begin(), mappings.end(), [&](const BindingPtr& mapping) {
     const api::Table wanted = mapping->mapping.Definition();
     return KeyWords(wanted) == KeyWords(table) && wanted.fresh_pair() == table.fresh_pair() &&
@@ -193,9 +203,10 @@ bool IsTargetReady(const std::vector<BindingPtr>& mappings, const std::vector<ap
 }
 
 absl::Status PrepareTarget(client::Client& client, const std::vector<BindingPtr>& mappings,
-                           const MayChange& current, std::chrono::milliseconds limit) {
+                           const Names& kept, const MayChange& current,
+                           std::chrono::milliseconds limit) {
   const std::string& table = mappings.front()->mapping.mapping().into;
-  const std::set<std::string> protect = ProtectedBy(mappings);
+  const std::set<std::string> protect = ProtectedBy(mappings, kept);
   const Mapping& first = mappings.front()->mapping.mapping();
   const MayChange may = [&](const api::Table& now) {
     absl::Status status = current ? current(now) : absl::OkStatus();
@@ -221,7 +232,7 @@ absl::Status PrepareTarget(client::Client& client, const std::vector<BindingPtr>
       return status;
   }
   if (!HasDraftsOf(*ready, first)) {
-    if (absl::Status status = CheckOwnDrafts(client, *ready, first); !status.ok()) return status;
+    if (absl::Status status = CheckOwnDrafts(client, *ready, {first}); !status.ok()) return status;
     if (absl::Status status = SetDrafts(client, *ready, first, may, limit); !status.ok())
       return status;
   }
@@ -232,7 +243,7 @@ absl::Status CheckShareable(client::Client& client, const api::Table& table,
                             const Mapping& mapping) {
   const absl::Status status = CheckOnlyPair(client, table, mapping);
   return !status.ok() || HasDraftsOf(table, mapping) ? status
-                                                     : CheckOwnDrafts(client, table, mapping);
+                                                     : CheckOwnDrafts(client, table, {mapping});
 }
 
 absl::Status ResumeWriteBehind(client::Client& client, const api::Table& table,

@@ -11,22 +11,30 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "client/client.h"
+#include "client/hybrid/postgres/families.h"
 #include "client/hybrid/projector/table_change.h"
 #include "client/hybrid/rows/binding.h"
 #include "partition/api.pb.h"
 
 namespace fastpath::hybrid {
 
+inline constexpr char kForgetAdvice[] =
+    "If that pair is gone, run `fastpath-pair drop --forget` with its file, which deletes its "
+    "slot, "
+    "its state and its held and ended drafts, but no item";
+
 // Takes all mappings of one table together, because the table has one list of protected attributes.
+// `kept` are those that stay protected for its other mappings.
 // The settings of a table that Fastpath leads stay as they are.
 // `current` fails if the mappings are out of date. `limit` is for each step.
 // FailedPrecondition: the table exists with another key or TTL attribute, is being restored, is
 // led by Fastpath, or would have both fresh reads and two pairs.
 absl::Status PrepareTarget(client::Client& client, const std::vector<BindingPtr>& mappings,
-                           const MayChange& current = nullptr,
+                           const Names& kept = {}, const MayChange& current = nullptr,
                            std::chrono::milliseconds limit = kTableChangeLimit);
 // PrepareTarget has nothing to do. `known`: the existing tables.
-bool IsTargetReady(const std::vector<BindingPtr>& mappings, const std::vector<api::Table>& known);
+bool IsTargetReady(const std::vector<BindingPtr>& mappings, const Names& kept,
+                   const std::vector<api::Table>& known);
 
 // Switches write-behind on again if it was switched off. Changes no other table.
 absl::Status ResumeWriteBehind(client::Client& client, const api::Table& table,
@@ -36,7 +44,13 @@ absl::Status ResumeWriteBehind(client::Client& client, const api::Table& table,
 // FailedPrecondition: the table is or would be fresh, or has drafts, and another pair writes it.
 absl::Status CheckShareable(client::Client& client, const api::Table& table,
                             const Mapping& mapping);
-absl::Status CheckNotRestoring(const api::Table& table);  // FailedPrecondition.
+// FailedPrecondition: the table's drafts are another pair's. Writing them behind, or switching them
+// off, would take them from that pair's database.
+// It looks at those of the mappings that name the table.
+absl::Status CheckOwnDrafts(client::Client& client, const api::Table& table,
+                            const std::vector<Mapping>& mappings);
+absl::Status CheckKey(const Binding& mapping, const api::Table& table);  // FailedPrecondition.
+absl::Status CheckNotRestoring(const api::Table& table);                 // FailedPrecondition.
 absl::StatusOr<bool> HasItems(client::Client& client, const std::string& table);
 
 }  // namespace fastpath::hybrid

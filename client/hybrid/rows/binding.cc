@@ -41,6 +41,12 @@ bool Lists(const std::vector<std::string>& list, const std::string& text) {
 
 }  // namespace
 
+bool Binding::Withholds(const RowChange& change) const {
+  return std::ranges::any_of(withheld, [&](size_t column) {
+    return column < change.now.size() && change.now[column].kind != Datum::Kind::kNull;
+  });
+}
+
 bool Reads(const Mapping& mapping, const std::string& column) {
   for (const KeyRule& rule : mapping.key) {
     if (Lists(rule.columns.columns(), column)) return true;

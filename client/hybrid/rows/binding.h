@@ -6,6 +6,7 @@
 
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "client/hybrid/join/plan.h"
 #include "client/hybrid/mapping/mapping.h"
@@ -18,8 +19,12 @@ struct Binding {
   BoundMapping mapping;
   Relation relation;
   std::shared_ptr<const JoinPlan> plan = nullptr;  // Only of a query.
+  // New columns that the mapping leaves out for now, as places in the relation.
+  std::vector<size_t> withheld = {};
 
   const std::string& name() const { return mapping.mapping().name; }
+  // Whether the changed row has a value in such a column.
+  bool Withholds(const RowChange& change) const;
 };
 using BindingPtr = std::shared_ptr<const Binding>;
 

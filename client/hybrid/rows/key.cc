@@ -1,12 +1,14 @@
 #include "client/hybrid/rows/key.h"
 
 #include <algorithm>
+#include <cstdint>
 #include <string_view>
 #include <utility>
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/postgres/types.h"
 #include "partition/model/key.h"
 
@@ -48,6 +50,20 @@ std::string MomentText(std::string text, uint32_t type) {
   std::replace(text.begin(), text.end(), 'T', ' ');
   if (text.ends_with('Z')) text.replace(text.size() - 1, 1, "+00");
   return text;
+}
+
+bool IsPrintedUuid(std::string_view text) {
+  constexpr std::string_view kForm = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
+  return std::ranges::equal(text, kForm, [](char have, char want) {
+    return want == '-' ? have == '-' : (have >= '0' && have <= '9') || (have >= 'a' && have <= 'f');
+  });
+}
+
+bool MayBePrinted(const std::string& text, uint32_t type) {
+  if (type == oid::kInt2) return absl::StrCat(NumberOf<int16_t>(text)) == text;
+  if (type == oid::kInt4) return absl::StrCat(NumberOf<int32_t>(text)) == text;
+  if (type == oid::kInt8) return absl::StrCat(NumberOf<int64_t>(text)) == text;
+  return type != oid::kUuid || IsPrintedUuid(text);
 }
 
 }  // namespace
@@ -139,6 +155,18 @@ std::optional<RowKey> KeyReader::Read(const client::Item& item) const {
   if (!MakesKey(row, key.item)) return std::nullopt;
   for (const size_t column : columns_) key.columns.push_back(std::move(row[column].text));
   return key;
+}
+
+// RowReader::Find clears the texts that PostgreSQL cannot read.
+bool KeyReader::IsOfRow(const RowKey& key) const {
+  return std::ranges::equal(key.columns, columns_, [this](const std::string& text, size_t column) {
+    return MayBePrinted(text, binding_->relation.columns[column].type);
+  });
+}
+
+std::optional<RowKey> KeyReader::ReadOfRow(const client::Item& item) const {
+  std::optional<RowKey> key = Read(item);
+  return key && IsOfRow(*key) ? key : std::nullopt;
 }
 
 }  // namespace fastpath::hybrid

@@ -34,6 +34,10 @@ class KeyReader {
   const std::vector<size_t>& columns() const { return columns_; }
   // Nothing: no row can have this key.
   std::optional<RowKey> Read(const client::Item& item) const;
+  // The same, but also nothing if PostgreSQL would never print an integer or a UUID as the key has
+  // it, such as "config" or "007". Such an item is not the mapping's.
+  std::optional<RowKey> ReadOfRow(const client::Item& item) const;
+  bool IsOfRow(const RowKey& key) const;
   // The columns and texts from which the templates would make this key, or this partition key if it
   // lacks its sort key. A text may be no value of its column. Empty: the templates do not match.
   std::vector<std::pair<size_t, std::string>> Split(const client::Key& key) const;

@@ -15,10 +15,10 @@
 #include "client/hybrid/projector/copy_rows.h"
 #include "client/hybrid/projector/give_way.h"
 #include "client/hybrid/projector/query_rows.h"
-#include "client/hybrid/projector/restores.h"
 #include "client/hybrid/projector/sweep.h"
 #include "client/hybrid/projector/targets.h"
 #include "client/hybrid/rows/binding.h"
+#include "client/hybrid/setup/foreign_values.h"
 #include "client/hybrid/state/adoptions.h"
 #include "client/hybrid/state/left_columns.h"
 #include "client/hybrid/verify/pages.h"
@@ -115,12 +115,24 @@ absl::Status Loader::Open(const Mapping& mapping) {
                      ", and has what is newer; `fastpath-pair backfill ", mapping.name,
                      "` copies its rows again"));
   }
-  const absl::StatusOr<bool> restored =
-      CameBackWithoutFences(*client_, mapping.into, /*filled=*/false);
-  const absl::Status noted = restored.value_or(false)
-                                 ? NoteAdoption(records_, mapping.name, {.restored = true})
-                                 : restored.status();
-  return noted.ok() ? projector_.Open() : noted;
+  return projector_.Open();
+}
+
+// The note tells a later `run` which attributes are the mapping's.
+absl::Status Loader::Prepare(const BindingPtr& binding) {
+  absl::StatusOr<Claimant> claimant = ReadClaimant(records_, binding);
+  if (!claimant.ok()) return claimant.status();
+  const auto found = SearchForeignValues(postgres_, records_, {*claimant});
+  if (!found.ok()) return found.status();
+  const Clearance& clearance = found->front();
+  if (clearance.refusal) return absl::FailedPreconditionError(clearance.refusal->Text());
+  absl::Status status;
+  if (clearance.restored) status = NoteAdoption(records_, binding->name(), {.restored = true});
+  if (status.ok()) status = PrepareTarget(*client_, {binding});
+  if (!status.ok()) return status;
+  claimant = ReadClaimant(records_, binding);  // The table may be new.
+  return claimant.ok() ? SaveConsent(records_, binding->name(), ConsentFor(*claimant))
+                       : claimant.status();
 }
 
 absl::Status Loader::Attempt(const Mapping& mapping, Source& source, const Tell& tell) {
@@ -165,7 +177,7 @@ absl::Status Loader::BindIn(Postgres& postgres, const Mapping& mapping, const st
 
   // The newer position replaces the rows of an earlier attempt, and the sweep removes the others.
   absl::Status status = WaitForAll(projector_, mapping.name, stop_);
-  if (status.ok()) status = PrepareTarget(*client_, {source.binding});
+  if (status.ok()) status = Prepare(source.binding);
   if (!status.ok()) return status;
   const absl::StatusOr<bool> again = HasItems(*client_, mapping.into);
   if (!again.ok()) return again.status();

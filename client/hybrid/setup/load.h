@@ -44,7 +44,8 @@ class Loader {
   ~Loader();
 
   // Copies all rows of the mapping's table, and removes items whose rows are gone since the last
-  // load. Calls `tell` every second. FailedPrecondition: the pair follows it already.
+  // load. Calls `tell` every second. FailedPrecondition: the pair follows it already, or it needs
+  // consent.
   absl::StatusOr<Loaded> Load(const Mapping& mapping, std::function<void(const Loaded&)> tell);
 
  private:
@@ -52,6 +53,7 @@ class Loader {
   using Tell = std::function<void(const Loaded&)>;
 
   absl::Status Open(const Mapping& mapping);
+  absl::Status Prepare(const BindingPtr& binding);  // Its table in Fastpath.
   // Copies the remaining rows in one snapshot. Aborted: it gave way, or the table has changed.
   absl::Status Attempt(const Mapping& mapping, Source& source, const Tell& tell);
   // Binds the mapping in the snapshot. Begins at the first row unless the copy can go on.

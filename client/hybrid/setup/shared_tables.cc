@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/projector/prefixes.h"
+#include "client/hybrid/projector/targets.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -28,8 +29,8 @@ std::string ClashWords(const Mapping& mapping, const TableWriter& other) {
       "mapping ", mapping.name, " can overwrite the items of the pair ", other.pair,
       " in the table ", mapping.into,
       ". Name another table in `into`. If their rows never have the same key, give the mappings "
-      "different names, and set shared_table = true. If that pair is gone, run `fastpath-pair drop "
-      "--forget` with its file");
+      "different names, and set shared_table = true. ",
+      kForgetAdvice);
 }
 
 }  // namespace

@@ -26,6 +26,7 @@ absl::Status NoteAdoption(Records& records, const std::string& mapping, const Ad
 
 absl::StatusOr<Adoption> ReadAdoption(Records& records, const std::string& mapping) {
   const auto got = records.client().Get(AdoptionKey(records, mapping)).Wait();
+  if (got.code() == api::TABLE_NOT_FOUND) return Adoption();
   if (!got.ok()) return ToStatus(got.failure(), "read the note of items to adopt");
   if (!got->item) return Adoption();
   const client::Item& note = *got->item;

@@ -18,6 +18,7 @@
 //   PAIR/status            bulletin.h
 //   PAIR/verify/NAME       verify/round.h
 //   PAIR/definition        state/definition.h
+//   PAIR/consent/NAME      state/consents.h
 //   PAIR/clones            setup/clone_guard.h
 //   PAIR/replaced          state/replaced_drafts.h
 //   PAIR/modes             state/mode.h
@@ -49,6 +50,8 @@
 namespace fastpath::hybrid {
 
 inline constexpr const auto& kPairTable = model::kPairStateTable;
+// The `reason` in the record of a mapping whose writes have moved to Fastpath. Never-change.
+inline constexpr char kLedReason[] = "Fastpath leads it";
 
 // Converts a failed client call to a status: "cannot TRYING (Fastpath): ...".
 absl::Status ToStatus(const client::Failure& failure, const std::string& trying);

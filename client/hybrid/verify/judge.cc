@@ -8,6 +8,8 @@
 
 #include "absl/container/flat_hash_set.h"
 #include "absl/strings/str_cat.h"
+#include "client/hybrid/postgres/hazards.h"
+#include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/postgres/times.h"
 #include "client/hybrid/projector/give_way.h"
 #include "client/hybrid/projector/notes.h"
@@ -87,10 +89,21 @@ absl::Status VerifyJudge::CheckCopy() {
     return absl::FailedPreconditionError(absl::StrCat(
         "mapping ", name, " is being copied, ", now.rows, " rows so far: verify it afterwards"));
   }
+  untaken_ = NamesWithout(binding_->mapping.owned(), now.led);
   if (copy_.run.empty()) copy_ = now;
   if (copy_.run == now.run) return absl::OkStatus();
   return absl::FailedPreconditionError(
       absl::StrCat("mapping ", name, " was copied anew meanwhile: verify it again"));
+}
+
+absl::Status VerifyJudge::CheckTarget() const {
+  const std::string& name = binding_->mapping.mapping().into;
+  const auto table = client_.DescribeTable(name).Wait();
+  if (!table.ok()) return ToStatus(table.failure(), absl::StrCat("look at the table ", name));
+  if (table->space() == copy_.space) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat("the daemon has not copied mapping ",
+                                                    binding_->name(), " into the present table ",
+                                                    name, ", so its items are not repaired"));
 }
 
 absl::Status VerifyJudge::CheckTables(Postgres& postgres) const {
@@ -272,6 +285,7 @@ absl::Status VerifyJudge::WithSnapshot(absl::FunctionRef<absl::Status(Snapshot&)
   Snapshot snapshot{made->postgres, {copy_.generation, made->position, 0}};
   absl::Status status = WaitUntilServed(made->position);
   if (status.ok()) status = CheckCopy();
+  if (status.ok() && options_.repair) status = CheckTarget();
   if (status.ok() && options_.repair) status = records_.NoteSnapshot(snapshot.position);
   if (status.ok()) status = use(snapshot);
   gave_way_ = give_way.gave_way();
@@ -340,7 +354,10 @@ absl::StatusOr<VerifyJudge::Suspects> VerifyJudge::JudgeIn(Postgres& postgres, S
       continue;
     }
     bool certain = item.item ? item.version == few[i].stamp : row->version == few[i].row;
-    if (certain && options_.repair) {
+    if (certain && options_.repair && !untaken_.empty()) {
+      finding.problem = absl::StrCat("the daemon has not taken the new attribute ",
+                                     InQuotes(untaken_.front()), " yet");
+    } else if (certain && options_.repair) {
       const absl::StatusOr<bool> judged = row == nullptr ? Remove(item, snapshot.position, finding)
                                                          : Repair(row, snapshot.position, finding);
       if (!judged.ok()) return judged.status();
@@ -386,11 +403,12 @@ absl::StatusOr<bool> VerifyJudge::Repair(const FoundRow* row, const Position& po
 absl::StatusOr<bool> VerifyJudge::Remove(const client::BatchItem& item, const Position& position,
                                          Finding& finding) {
   const bool only_drafts = HasOnlyDrafts(item);
-  if (!options_.repair_all) {
+  if (!options_.removes_unknown) {
     const absl::StatusOr<std::vector<FenceFacts>> fences = origin_.Fences({finding.item});
     if (!fences.ok()) return fences.status();
-    if (only_drafts || !fences->front().exists) {
-      finding.problem = "a program may have written it, so only `verify --repair` removes it";
+    finding.unknown = !fences->front().exists;
+    if (finding.unknown || (only_drafts && !options_.removes_drafts)) {
+      finding.problem = finding.unknown ? "the mapping never wrote it" : "it has only drafts";
       return true;
     }
   }

@@ -45,6 +45,7 @@ struct Finding {
   bool repaired = false;
   std::string problem;   // Why it could not be repaired.
   std::string row = {};  // The name of a row that cannot have a key. Then `item` means nothing.
+  bool unknown = false;  // The item has no row, and stays since the mapping never wrote it.
 };
 
 struct VerifyJudgeOptions {
@@ -52,9 +53,10 @@ struct VerifyJudgeOptions {
   bool repair = false;
   TableView view;       // Read before the mapping was bound.
   bool drafts = false;  // Seeded drafts without a row are a difference, unless they are owed.
-  // A repair also removes such drafts, and items without the mapping's fence. They may be the only
-  // copy of a program's data, so the background verifier does not.
-  bool repair_all = false;
+  // A repair also removes such drafts. They may be the only copy of a program's data, so the
+  // background verifier does not.
+  bool removes_drafts = false;
+  bool removes_unknown = false;  // It also removes items that the mapping never wrote.
 };
 
 class VerifyJudge {
@@ -116,6 +118,8 @@ class VerifyJudge {
   std::vector<Difference> Differences(const FoundRow* row, const client::BatchItem& item) const;
   // Returns those that still differ; with `last`, it tells them.
   absl::StatusOr<Suspects> LookBehind(Postgres& postgres, Suspects few, bool last);
+  // FailedPrecondition: the daemon follows another table of Fastpath than the file names.
+  absl::Status CheckTarget() const;
   absl::Status CheckTables(Postgres& postgres) const;
   absl::Status Pause(std::chrono::milliseconds pause) const;
 
@@ -127,6 +131,8 @@ class VerifyJudge {
   Tell tell_;
   MappingRecord& copy_;
   ItemOrigin origin_{client_, binding_->name()};
+  // Attributes that the daemon has not taken yet. Programs may have written them.
+  std::vector<std::string> untaken_;
   bool gave_way_ = false;
   uint64_t undecided_ = 0;
 };

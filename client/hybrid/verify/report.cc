@@ -2,6 +2,7 @@
 
 #include <cstdio>
 #include <optional>
+#include <utility>
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
@@ -51,7 +52,8 @@ std::string TextOf(const Mapping& mapping, const Finding& finding, const Differe
   if (difference.kind == Kind::kMissing) {
     text += ": the row has no item in Fastpath";
   } else if (difference.kind == Kind::kExtra) {
-    text += ": the item's row is gone from PostgreSQL";
+    text += finding.unknown ? ": the item has no row in PostgreSQL"
+                            : ": the item's row is gone from PostgreSQL";
   } else if (difference.kind == Kind::kUnfit) {
     text += ": no item can hold the row, and it is not noted as set aside";
   } else if (difference.kind == Kind::kShared) {
@@ -125,6 +127,7 @@ std::string JsonOf(const VerifyTotals& totals) {
 }
 
 void VerifyReport::Tell(const Mapping& mapping, const Finding& finding) {
+  if (finding.unknown && unknown_++ == 0) first_unknown_ = KeyText(mapping, finding);
   for (const Difference& difference : finding.differences) {
     if (finding.repaired) ++repaired_;
     if (IsOfShape(difference) && !finding.repaired) ++drifts_;
@@ -143,11 +146,25 @@ void VerifyReport::TellDrafts(const Mapping& mapping, const Finding& finding,
 }
 
 void VerifyReport::TellStrays(const Mapping& mapping, uint64_t items) {
-  PrintTextLine(stderr, absl::StrCat("note: ", mapping.into, " has ", Count(items, "item"),
-                                     " with mapped attributes and no row, from a program or an "
-                                     "import. To remove the items of deleted ",
-                                     "rows after an import, run `fastpath-pair backfill ",
-                                     mapping.name, " --adopt`"));
+  PrintTextLine(
+      stderr, absl::StrCat("note: ", mapping.into, " has ", Count(items, "item"),
+                           " with mapped attributes and no row, from a program or an "
+                           "import. If they are all deleted rows, `fastpath-pair backfill ",
+                           mapping.name,
+                           " --adopt` removes these attributes, and each item that has no others"));
+}
+
+void VerifyReport::TellUnknown(const Mapping& mapping) {
+  if (unknown_ == 0) return;
+  PrintTextLine(stderr, absl::StrCat("note: ", mapping.into, " has ",
+                                     Count(std::exchange(unknown_, 0), "item"),
+                                     " without a row that mapping ", mapping.name,
+                                     " never wrote, for example ", first_unknown_,
+                                     ". Fastpath may have the only copy. To keep such an item, "
+                                     "insert its row. `fastpath-pair verify ",
+                                     mapping.name,
+                                     " --repair --remove-unknown` removes their mapped attributes "
+                                     "and drafts, and each item that has no others"));
 }
 
 void VerifyReport::End(VerifyTotals& totals) {

@@ -18,6 +18,12 @@
 
 namespace fastpath::hybrid {
 
+// Follows a message that names `verify`.
+inline constexpr char kRepairWarning[] =
+    "With --repair it overwrites the items' mapped attributes with PostgreSQL's values, and "
+    "removes "
+    "them from the mapping's items that have no row";
+
 struct VerifyTotals {
   Lsn through = 0;    // The end of PostgreSQL's log when the comparison began.
   uint64_t rows = 0;  // Compared.
@@ -47,6 +53,8 @@ class VerifyReport {
   void TellDrafts(const Mapping& mapping, const Finding& finding, VerifyTotals& totals) const;
   // Notes on stderr that items look like rows, but have neither a row nor the mapping's fence.
   static void TellStrays(const Mapping& mapping, uint64_t items);
+  // Notes on stderr what --remove-unknown would remove, if a repair has left items for it.
+  void TellUnknown(const Mapping& mapping);
   // Differences so far that were not repaired.
   uint64_t left() const { return differences_ - repaired_; }
   // Counts the missing, extra and mistyped attributes that were not repaired. It only grows.
@@ -59,6 +67,8 @@ class VerifyReport {
   uint64_t differences_ = 0;
   uint64_t repaired_ = 0;
   uint64_t drifts_ = 0;
+  uint64_t unknown_ = 0;  // Items, since TellUnknown.
+  std::string first_unknown_;
 };
 
 }  // namespace fastpath::hybrid

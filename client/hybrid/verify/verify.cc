@@ -33,17 +33,6 @@ constexpr size_t kToldKeysLimit = 100'000;
 constexpr int kFruitlessAttemptsLimit = 20;
 constexpr std::chrono::milliseconds kSlowRead{20};  // For a hundred rows.
 
-absl::StatusOr<BindingPtr> BindTable(Postgres& postgres, client::Client& client,
-                                     const Mapping& mapping, const SourceTable& table) {
-  const absl::StatusOr<TypeTable> types = ReadTypes(postgres);
-  if (!types.ok()) return types.status();
-  const absl::StatusOr<Mapping> excused = WithDroppedColumns(postgres, client, mapping);
-  if (!excused.ok()) return excused.status();
-  absl::StatusOr<BoundMapping> bound = Bind(*excused, table.relation, *types);
-  if (!bound.ok()) return bound.status();
-  return std::make_shared<const Binding>(Binding{*std::move(bound), table.relation});
-}
-
 absl::Status NotePosition(Postgres& postgres, VerifyTotals& totals) {
   if (totals.through != 0) return absl::OkStatus();
   const absl::StatusOr<Rows> now =
@@ -104,6 +93,17 @@ absl::StatusOr<RowPiece> ReadPiece(const Postgres& postgres, TablePages& pages,
 }
 
 }  // namespace
+
+absl::StatusOr<BindingPtr> BindTable(Postgres& postgres, client::Client& client,
+                                     const Mapping& mapping, const SourceTable& table) {
+  const absl::StatusOr<TypeTable> types = ReadTypes(postgres);
+  if (!types.ok()) return types.status();
+  const absl::StatusOr<Mapping> excused = WithDroppedColumns(postgres, client, mapping);
+  if (!excused.ok()) return excused.status();
+  absl::StatusOr<BoundMapping> bound = Bind(*excused, table.relation, *types);
+  if (!bound.ok()) return bound.status();
+  return std::make_shared<const Binding>(Binding{*std::move(bound), table.relation});
+}
 
 client::ScanOptions ScanOfSample(const Sample& sample, size_t page_items) {
   const auto segments =
@@ -191,8 +191,9 @@ absl::Status Verifier::Attempt(Pass& pass, Comparison compare, bool& again) {
     pass.unfit_rows = 0;
   }
   const RowReader reader(*binding, keys);
-  VerifyJudge judge({options_.postgres, pass.repair, *view, pass.drafts, options_.repair}, client_,
-                    records_, *binding, reader, pass.copy,
+  VerifyJudge judge({options_.postgres, pass.repair, *view, pass.drafts, options_.repair,
+                     options_.remove_unknown},
+                    client_, records_, *binding, reader, pass.copy,
                     [&pass](const Finding& finding) { pass.TellOnce(finding); });
   Work work{
       pass, *view, source->rows, (*binding)->mapping, reader, judge, {client_, pass.mapping.name}};
@@ -245,6 +246,7 @@ absl::Status Verifier::Run(const Mapping& mapping, VerifyReport& report, VerifyT
   const absl::Status status = Persist(pass, [&](Work& work) { return CompareAll(work); });
   totals.rows += pass.place.rows;
   totals.unfit += pass.unfit_rows;
+  report.TellUnknown(mapping);
   if (!status.ok()) return status;
   if (pass.strays > 0u) VerifyReport::TellStrays(mapping, pass.strays.value_or(0));
   return Note(mapping, pass.copy, report.left() - others, report.drifts() > drifts);
@@ -458,6 +460,7 @@ absl::Status Verifier::AddOwn(Work& work, std::vector<RowKey> keys) {
   if (!fences.ok()) return fences.status();
   for (size_t i = 0; i < keys.size(); ++i) {
     if (!(*fences)[i].exists) {
+      if (!work.reader.keys().IsOfRow(keys[i])) continue;
       const bool claimed = work.claimed.contains(KeyBytes(items[i]));
       if (!claimed && !work.pass.strays) continue;
       if (!work.shared) {

@@ -36,8 +36,12 @@ struct VerifyOptions {
   Sample sample;
   bool repair = false;
   uint64_t rows_per_second = 0;  // 0: no limit.
+  bool remove_unknown = false;   // As VerifyJudgeOptions::removes_unknown.
 };
 
+// Binds the mapping to the rows that ReadSource has described.
+absl::StatusOr<BindingPtr> BindTable(Postgres& postgres, client::Client& client,
+                                     const Mapping& mapping, const SourceTable& table);
 client::ScanOptions ScanOfSample(const Sample& sample, size_t page_items);
 
 // How far a comparison has come. It reads the rows first, and then the items.

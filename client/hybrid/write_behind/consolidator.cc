@@ -9,6 +9,7 @@
 
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/postgres/times.h"
+#include "client/hybrid/projector/targets.h"
 #include "client/hybrid/write_behind/backlog.h"
 
 namespace fastpath::hybrid {
@@ -28,6 +29,7 @@ constexpr int kPassMapsLimit = 20;
 Consolidator::Consolidator(const PairConfig& config, client::Client& client, OwedMetrics& metrics,
                            OpenDeletions& deletions, std::function<bool()> active)
     : active_(std::move(active)),
+      mappings_(config.mappings),
       client_(client),
       metrics_(metrics),
       options_{.url = config.postgres.url,
@@ -67,15 +69,21 @@ void Consolidator::FindTables() {
   // A node that does not know all groups yet may not know the tables either.
   absl::StatusOr<GroupRanges> groups = DataGroupsOf(*map);
   if (!groups.ok()) return;
-  std::lock_guard lock(mutex_);
-  groups_ = *std::move(groups);
+  {
+    std::lock_guard lock(mutex_);
+    groups_ = *std::move(groups);
+  }
   for (Schedule& table : tables_) {
     const auto found =
         std::find_if(map->tables().begin(), map->tables().end(), [&](const api::Table& each) {
           return each.has_write_behind() && !each.write_behind().unfed() &&
                  each.name() == table.feed.table();
         });
-    table.may_owe = found != map->tables().end();
+    const bool exists = found != map->tables().end();
+    if (exists && table.own_space != found->space() &&
+        CheckOwnDrafts(client_, *found, mappings_).ok())
+      table.own_space = found->space();
+    table.may_owe = exists && table.own_space == found->space();
     table.led = table.may_owe && found->write_behind().items();
     if (table.may_owe && !table.takes_turns.exchange(true)) feeds_.Add(table.feed.table(), &table);
     if (!table.takes_turns) metrics_.Forget(table.feed.table());

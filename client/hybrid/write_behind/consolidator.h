@@ -15,6 +15,7 @@
 #include <optional>
 #include <stop_token>
 #include <string>
+#include <vector>
 
 #include "client/hybrid/workers/turns.h"
 #include "client/hybrid/workers/worker.h"
@@ -43,6 +44,7 @@ class Consolidator {
     std::atomic<bool> may_owe = false;
     std::atomic<bool> led = false;  // Fastpath leads its whole rows.
     std::atomic<bool> takes_turns = false;
+    uint32_t own_space = 0;  // FindTables has seen that no other pair has this table's drafts.
     // Only the table's turn uses the rest. It lends the thread's connection to `links`.
     FeedLinks links;
     TableFeed feed;
@@ -78,6 +80,7 @@ class Consolidator {
   void Log(Schedule& table, const char* event, const absl::Status& status) const;
 
   const std::function<bool()> active_;
+  const std::vector<Mapping> mappings_;
   std::stop_source stop_;
   client::Client& client_;
   OwedMetrics& metrics_;

@@ -41,6 +41,7 @@ set_property(TEST hybrid_fills APPEND PROPERTY ENVIRONMENT "PROTOC=$<TARGET_FILE
 pair_suite(hybrid_fresh ${python} ${here}/fresh_test.py)
 pair_suite(hybrid_fresh_pg18 ${here}/on_postgres_18 ${python} ${here}/fresh_test.py Log)
 pair_suite(hybrid_odd_rows ${python} ${here}/odd_rows_test.py)
+pair_suite(hybrid_foreign_values ${python} ${here}/foreign_values_test.py)
 pair_suite(hybrid_restores ${python} ${here}/restores_test.py)
 pair_suite(hybrid_migrations ${python} ${here}/migrations/migrations_test.py)
 pair_suite(hybrid_fresh_proof ${python} ${here}/fresh_proof_test.py)

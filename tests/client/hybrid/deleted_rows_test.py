@@ -89,7 +89,7 @@ class DeletedRows(seeded.Case):
         self.daemon.run("owed", "--write")
         self.daemon.do("owed", "--discard", self.name)
         self.assertIn("id=9: the item's row is gone", self.daemon.run("verify").stdout)
-        self.daemon.do("verify", "--repair")
+        self.daemon.do("verify", "--repair", "--remove-unknown")
         self.assert_equal_stores()
 
     def test_switching_the_setting_on_ends_the_drafts_of_earlier_deletions(self):

@@ -134,10 +134,12 @@ class Restores(seeded.Case):
         self.make("unknown", PROTECTED)
         self.fastpath("table", "create", "@", "--partition-key", "id:N")
         self.table.put_item(Item=LIKE_A_ROW | {"note": "a draft"})
+        self.daemon.do("allow-overwrite", self.name)
         self.start()
         pair.eventually("the daemon reports it", lambda: self.daemon.said("rows_differ"))
-        self.assertIn("title", self.item(98))
-        self.daemon.do("verify", "--repair", "--strict")
+        self.assertEqual(self.daemon.run("verify", "--repair").returncode, 1)
+        self.assertEqual(self.item(98), LIKE_A_ROW | {"note": "a draft"})
+        self.daemon.do("verify", "--repair", "--remove-unknown", "--strict")
         self.assert_rows_and()
 
     def test_the_rows_of_another_pair_are_spared(self):

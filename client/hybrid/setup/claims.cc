@@ -1,0 +1,48 @@
+#include "client/hybrid/setup/claims.h"
+
+#include <utility>
+
+#include "client/hybrid/projector/prefixes.h"
+#include "client/hybrid/projector/targets.h"
+
+namespace fastpath::hybrid {
+
+bool Claims::Covers(const Claims& other) const {
+  return space == other.space && prefixes == other.prefixes && (new_keys || !other.new_keys) &&
+         NamesWithout(other.writes, writes).empty() &&
+         NamesWithout(other.protects, protects).empty() &&
+         NamesWithout(other.expires, expires).empty();
+}
+
+// Records of the first releases have only the shape, which also covers the columns.
+bool HasSameRules(const Binding& binding, const MappingRecord& record) {
+  const Mapping& mapping = binding.mapping.mapping();
+  const auto rules = record.fingerprint.facts.find("rules");
+  if (rules != record.fingerprint.facts.end() && !mapping.query)
+    return rules->second == Shape(mapping, Relation());
+  return record.fingerprint.shape == Shape(mapping, binding.relation);
+}
+
+Claims ClaimsOf(const Binding& binding, const api::Table& table, const MappingRecord& record) {
+  const Mapping& mapping = binding.mapping.mapping();
+  Claims claims{.space = table.space(), .prefixes = PrefixesOf(mapping)};
+  if (!CheckKey(binding, table).ok()) return claims;
+  claims.new_table = record.space != table.space() || table.fence_space() == 0;
+  // The way back from Fastpath has compared all items with their rows.
+  const bool led = record.state == MappingRecord::State::kStopped && record.reason == kLedReason;
+  if (led && !claims.new_table) return claims;
+  claims.new_keys =
+      claims.new_table || (record.prefixes != claims.prefixes && !HasSameRules(binding, record));
+
+  Names owned = binding.mapping.owned();
+  const auto& drafts = table.write_behind().attributes();  // PostgreSQL has their values.
+  if (!claims.new_keys) owned = NamesWithout(std::move(owned), {drafts.begin(), drafts.end()});
+  claims.writes = claims.new_keys ? owned : NamesWithout(owned, record.led);
+  const auto& guarded = table.protected_attributes();
+  if (mapping.protect) claims.protects = NamesWithout(owned, {guarded.begin(), guarded.end()});
+  if (!mapping.ttl_attribute().empty() && table.ttl_attribute().empty())
+    claims.expires = {mapping.ttl_attribute()};
+  return claims;
+}
+
+}  // namespace fastpath::hybrid

@@ -1,0 +1,56 @@
+// Searches a table for *foreign values*: those that programs wrote, and that a mapping's claims
+// (claims.h) would overwrite, remove, protect or let expire. Such a mapping needs an operator's
+// consent (state/consents.h).
+//
+// A value is not foreign if its item has the fence of a mapping that leads the attribute. And a
+// mapping keeps the attributes that it had, without a look at each item, if
+//
+//   - it was renamed, which a record of the same shape shows;
+//   - some item has its fence, as after a restore with fences, a `load` or a `drop --forget`;
+//   - the table was restored without fences, which a tag shows (partition/model/lost_fences.h);
+//   - most of a sample of items equal their rows. This counts only if the mapping has filled a
+//   table
+//     of this name before, as with an import, or if a forgotten mapping protects the attributes.
+//
+// One scan serves all mappings of the table. It changes no item.
+//
+// Threads: any; blocks.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "client/hybrid/postgres/hazards.h"
+#include "client/hybrid/postgres/postgres.h"
+#include "client/hybrid/rows/binding.h"
+#include "client/hybrid/setup/claims.h"
+#include "client/hybrid/state/consents.h"
+#include "client/hybrid/state/records.h"
+
+namespace fastpath::hybrid {
+
+struct Claimant {
+  BindingPtr binding;
+  MappingRecord record;
+  Claims claims;
+};
+
+// Reads the mapping's table and record. Without a table it has no claims.
+absl::StatusOr<Claimant> ReadClaimant(Records& records, BindingPtr binding);
+// The consent that allows all its claims.
+Consent ConsentFor(const Claimant& claimant);
+
+struct Clearance {
+  std::optional<Hazard> refusal;  // It has a count of the items, an example and the ways on.
+  bool restored = false;          // The mapping must adopt its items (state/adoptions.h).
+  bool consented = false;         // It has a note of consent for this table.
+};
+
+// Takes mappings of one table, and returns an answer for each. `postgres.stop_token` ends it.
+absl::StatusOr<std::vector<Clearance>> SearchForeignValues(const PostgresOptions& postgres,
+                                                           Records& records,
+                                                           const std::vector<Claimant>& claimants);
+
+}  // namespace fastpath::hybrid
