@@ -210,8 +210,7 @@ class RowsWrite {
     for (size_t i = 0; i < asked.size(); ++i)
       ((*admitted)[i] ? updates_ : waiting).push_back(asked[i]);
     std::erase_if(open_, [&](size_t place) { return std::ranges::binary_search(waiting, place); });
-    // Only the repository reads origins, so mappings that are not made for it save this write.
-    if (updates_.empty() || table_.mapping().row_version.empty()) return absl::OkStatus();
+    if (updates_.empty()) return absl::OkStatus();
     owed.clear();
     for (const size_t place : updates_) owed.push_back(owed_[place]);
     return ClearOrigins(postgres_, OriginTarget(table_.mapping()), owed);
