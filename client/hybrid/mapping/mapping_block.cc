@@ -271,6 +271,12 @@ absl::Status CheckBlock(const Mapping& mapping) {
   if (mapping.delete_ends_drafts && !mapping.seed_drafts) {
     return refuse(mapping.place, "delete_ends_drafts needs seed_drafts = true");
   }
+  if (mapping.keys_reused.value_or(false) && !mapping.write_behind.empty() &&
+      !mapping.delete_ends_drafts) {
+    return refuse(mapping.place,
+                  "keys_reused = true needs delete_ends_drafts = true, or the daemon would write a "
+                  "deleted row's drafts to the next row of its key");
+  }
   if (mapping.fresh && !mapping.protect) {
     return refuse(mapping.place,
                   "fresh needs protect = true, or programs could overwrite a commit");
@@ -320,6 +326,8 @@ absl::StatusOr<Mapping> ReadMappingBlock(const TomlFile& file, const toml::table
        {"write_behind", Attributes(file, drafts)},
        {"seed_drafts", file.Flag(mapping.seed_drafts)},
        {"delete_ends_drafts", file.Flag(mapping.delete_ends_drafts)},
+       {"keys_reused",
+        [&](const toml::node& node) { return file.Flag(mapping.keys_reused.emplace())(node); }},
        {"shared_table", file.Flag(mapping.shared_table)},
        {"await_restore", file.Flag(mapping.await_restore)},
        {"write_every_ms", Duration(file, kWriteEveryMinMs, mapping.write_every)},

@@ -86,11 +86,16 @@ struct Mapping {
   bool shared_table = false;  // Other pairs may write its table, with other keys.
   // Not from the file: the columns of `leave` that were dropped, with the numbers that they had.
   std::map<std::string, int> dropped = {};
+  // Whether a deleted row's key can get another row. Only a repository reads it. If it is not set,
+  // Publish proves that a draft is its row's own, and reads do not.
+  std::optional<bool> keys_reused = {};
 
   const std::string& ttl_attribute() const { return ttl ? ttl->attribute : expires; }
   std::string FreshPair() const { return fresh ? pair : ""; }  // As its table must have it.
   bool Seeds() const { return seed_drafts && !write_behind.empty(); }
   bool EndsDrafts() const { return delete_ends_drafts && Seeds(); }
+  bool GuardsPublish() const { return EndsDrafts() && keys_reused.value_or(true); }
+  bool GuardsReads() const { return EndsDrafts() && keys_reused.value_or(false); }
   bool WritesColumnBehind(std::string_view column) const;
 };
 

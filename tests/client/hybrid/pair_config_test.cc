@@ -280,6 +280,8 @@ TEST(PairConfig, WrongKeysOfAnEntity) {
   EXPECT_THAT(ErrorOfLine("exists = ''"), HasSubstr("a name has 1 to"));
   EXPECT_THAT(ErrorOfLine("ttl = { attribute = 'id' }"), HasSubstr("`ttl` and `key` both have"));
   EXPECT_THAT(ErrorOfLine("delete_ends_drafts = true"), HasSubstr("needs seed_drafts"));
+  EXPECT_THAT(ErrorOfLine("write_behind = { d = 'd' }\nkeys_reused = true"),
+              HasSubstr("keys_reused = true needs delete_ends_drafts"));
   EXPECT_THAT(ErrorOfLine("write_every_ms = 0"), HasSubstr("7:18: a whole number from 10 to"));
   EXPECT_THAT(ErrorOfLine("owed_limit_bytes = -1"), HasSubstr("a whole number from 1 to"));
   EXPECT_THAT(ErrorOfLine("cache = { fast_ms = 9, slow_ms = 8 }"), HasSubstr("must not exceed"));

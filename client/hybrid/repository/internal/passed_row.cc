@@ -5,9 +5,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/postgres/texts.h"
+#include "client/hybrid/repository/internal/stream_state.h"
 #include "client/hybrid/repository/internal/unread_log.h"
-#include "client/hybrid/state/record_fields.h"
-#include "client/hybrid/state/records.h"
 #include "client/hybrid/wait/request.h"
 #include "client/hybrid/workers/worker.h"
 
@@ -15,12 +14,12 @@ namespace fastpath::hybrid::repository {
 namespace {
 
 constexpr std::chrono::milliseconds kPassedRowPause{20};
+constexpr std::chrono::milliseconds kGapPause{100};
+constexpr std::chrono::milliseconds kFreshReadPatience{500};
 // A connected daemon gets this time before the log is read.
 constexpr std::chrono::seconds kPairBeforeLog{1};
-
-constexpr char kSlotHasReader[] = R"(
-SELECT active FROM pg_catalog.pg_get_replication_slots()
-WHERE slot_name = $1 AND confirmed_flush_lsn IS NOT NULL AND wal_status <> 'lost')";
+// A wait ends so much earlier, to find out why it has failed.
+constexpr std::chrono::milliseconds kTimeToExplain{250};
 
 Request WithHalfOfTime(Request request, Instant::duration limit = Instant::duration::max()) {
   const Instant now = SteadyNow();
@@ -28,129 +27,147 @@ Request WithHalfOfTime(Request request, Instant::duration limit = Instant::durat
   return request;
 }
 
-Expected<std::vector<Rows>> AskBeforePublish(const Request& request, Transaction* pin,
-                                             const Statement& statement) {
-  if (pin != nullptr) return pin->Run({statement});
-  return Await(request.stores.row_gets, [&] {
-    return request.stores.pool.Read({statement}, "compare a row with the pair's position",
-                                    request.until);
-  });
+Request WithoutTimeToExplain(Request request) {
+  request.until -= std::min<Instant::duration>((request.until - SteadyNow()) / 4, kTimeToExplain);
+  return request;
 }
 
-// A fresh read tells it soonest, but may fail for other reasons. So it gets half of the time.
+// A fresh read tells it soonest, but may fail for other reasons.
 bool PassesFreshRead(const Request& request) {
   if (!request.type.mapping.fresh) return false;
   client::GetOptions options;
-  options.Fresh().Deadline(TimeLeft(WithHalfOfTime(request).until));
+  options.Fresh().Deadline(TimeLeft(WithHalfOfTime(request, kFreshReadPatience).until));
   return Await(request.stores.item_gets, ErrorOfRead,
                request.stores.fastpath.Get(request.key, options))
       .ok();
 }
 
-Expected<client::GetAnswer> GetPairRecord(Request request) {
-  request.key = client::Key(kPairTable, request.stores.config.postgres.slot);
-  return request.GetItem(request.until);
-}
-
-bool PairKnowsRowsOf(const Request& request, uint32_t transaction) {
-  const Expected<client::GetAnswer> got = GetPairRecord(request);
-  if (!got.ok() || !got->item) return false;
-  const client::Value* const known = got->item->Find("known_before");
-  if (known == nullptr || !known->is(model::Type::kMap)) return false;
-  const auto before =
-      static_cast<uint32_t>(NumberAt(known->map(), request.type.mapping.name.c_str()));
-  return before != 0 && static_cast<int32_t>(before - transaction) > 0;
-}
-
-PairRecord PairPositionsIn(const client::Item& item) {
-  PairRecord record;
-  record.generation = static_cast<uint32_t>(NumberAt(item, "generation"));
-  record.confirmed = ParseLsn(TextAt(item, "confirmed")).value_or(0);
-  record.ahead = {NumberAt(item, "ahead"), TextsAt(item, "except")};
-  return record;
-}
-
-Error UnreadCommitError(const std::string& name) {
-  return Error{ErrorClass::kDeadline,
-               absl::StrCat("cannot publish ", name,
-                            ": the pair has not read the row's latest commit, so the draft may be "
-                            "that of a deleted row. See `fastpath-pair status`")};
-}
-
-// Waits until the pair has read all commits up to now.
-Done AwaitPairOfRow(const Request& request, Transaction* pin) {
+// Waits until the pair has read all commits up to now, or knows the row's origin. It may know that
+// much sooner, if a large transaction has followed. kDeadline has no message.
+Done AwaitPairOfRow(const Request& request, Transaction* pin, uint32_t origin) {
+  const auto has_time = [&] { return SteadyNow() + kPassedRowPause < request.until; };
+  if (!has_time()) return Error{ErrorClass::kDeadline};
   if (PassesFreshRead(request)) return client::Nothing();
   // The stream reads only the flushed log, and this message's commit flushes it. A row is pinned
   // only if it is busy, and then its next commit does that.
-  const auto flushed = AskBeforePublish(
-      request, pin, Statement{"SELECT pg_catalog.pg_logical_emit_message(true, 'fastpath', '')"});
+  const auto flushed = AskPostgres(
+      request, pin, {Statement{"SELECT pg_catalog.pg_logical_emit_message(true, 'fastpath', '')"}});
   if (!flushed.ok()) return flushed.error();
   const absl::StatusOr<Lsn> position = ParseLsn(flushed->front().text(0, 0));
   if (!position.ok()) return ErrorOf(position.status());
-  const std::string& name = request.type.mapping.name;
-  for (; SteadyNow() + kPassedRowPause < request.until; SleepFor(kPassedRowPause)) {
-    const Expected<client::GetAnswer> got = GetPairRecord(request);
-    if (!got.ok()) return got.error();
-    if (!got->item) continue;
-    if (Covers(PairPositionsIn(*got->item).ServedFor(name), *position)) return client::Nothing();
+  for (; has_time(); SleepFor(kPassedRowPause)) {
+    const Expected<PairState> pair = ReadPairState(request);
+    if (!pair.ok()) return pair.error();
+    if (Covers(pair->positions.ServedFor(request.type.mapping.name), *position) ||
+        (origin != 0 && Precedes(origin, pair->known_before))) {
+      return client::Nothing();
+    }
   }
-  return UnreadCommitError(name);
+  return Error{ErrorClass::kDeadline};
 }
 
 Expected<bool> PairOwesDeletion(const Request& request) {
-  const Expected<client::GetAnswer> got = GetPairRecord(request);
-  if (!got.ok()) return got.error();
-  const PairRecord positions = got->item ? PairPositionsIn(*got->item) : PairRecord();
-  const Lsn served = positions.ServedFor(request.type.mapping.name);
+  const Expected<PairState> pair = ReadPairState(request);
+  if (!pair.ok()) return pair.error();
+  const Lsn served = pair->positions.ServedFor(request.type.mapping.name);
   Expected<bool> shown = LogShowsDeletion(request, served);
   if (!shown.ok() || *shown) return shown;
   // The pair passes a TRUNCATE before it has ended the drafts.
-  Records records(request.stores.fastpath, request.stores.config.postgres.slot);
-  const auto record = records.ReadMapping(request.type.mapping.name);
-  if (!record.ok()) return ErrorOf(record.status());
+  const Expected<std::optional<MappingRecord>> record = ReadMappingState(request);
+  if (!record.ok()) return record.error();
   if (!*record) return false;
   return (*record)->sweep.value_or(Position()).ordinal != 0 ||
-         (*record)->TruncatedUntilIn(positions.generation) > served;
+         (*record)->TruncatedUntilIn(pair->positions.generation) > served;
+}
+
+// It waits for the pair if the log shows a DELETE of the key, or cannot be read.
+Done ProveByStream(const Request& request, Transaction* pin, uint32_t origin) {
+  const Expected<SlotFacts> slot = ReadSlotFacts(request, pin);
+  if (!slot.ok()) return slot.error();
+  // Without a slot the stream has a gap, and will show no DELETE.
+  if (!slot->usable) return client::Nothing();
+  const Request waiting = WithoutTimeToExplain(request);
+  std::string of_log;
+  if (slot->may_decode) {
+    if (slot->has_reader &&
+        AwaitPairOfRow(WithHalfOfTime(waiting, kPairBeforeLog), pin, origin).ok())
+      return client::Nothing();
+    const auto deleted = PairOwesDeletion(slot->has_reader ? WithHalfOfTime(waiting) : waiting);
+    if (deleted.ok() && !*deleted) return client::Nothing();
+    of_log = "; " + (deleted.ok() ? "the log shows a DELETE of the key" : deleted.error().message);
+  }
+  Done passed = AwaitPairOfRow(waiting, pin, origin);
+  if (!passed.is(ErrorClass::kDeadline)) return passed;
+  return Error{ErrorClass::kDeadline,
+               absl::StrCat("the pair has not read the row's latest commit: ",
+                            WhyPairIsBehind(request, pin), of_log)};
+}
+
+// Without `keys_reused = true`, a gap counts as no DELETE.
+Expected<std::string> GapBeforeRow(const Request& request, Transaction* pin, uint32_t origin) {
+  if (!request.type.mapping.GuardsReads()) return std::string();
+  return FindGap(request, pin, origin);
+}
+
+Error DoubtError(const Request& request, const char* verb, Error cause) {
+  cause.message = absl::StrCat(
+      "cannot ", verb, " ", request.type.mapping.name,
+      ": the draft may be that of a deleted row, and ", cause.message, ". ",
+      request.type.origins_denied
+          ? "Every row is in doubt, because the role lacks a right to the table's xmin or to "
+            "fastpath_pair.versions. "
+          : "",
+      "See `fastpath-pair status`. With keys_reused = false the mapping needs no such proof, which "
+      "is safe only if a deleted row's key is never used again");
+  return cause;
 }
 
 }  // namespace
 
 Expected<RowProof> ProveRow(const Request& request, const RowSql& sql, Transaction* pin) {
   if (request.type.origins_denied) return RowProof();
-  const auto rows = AskBeforePublish(request, pin, sql.Origin(request.stores.config.postgres.slot));
+  const auto rows = AskPostgres(request, pin, {sql.Origin(request.stores.config.postgres.slot)});
   if (!rows.ok()) {
-    if (pin != nullptr || rows.error().sql_state != kInsufficientPrivilege) return rows.error();
-    request.type.origins_denied = true;  // A right to some columns does not cover xmin.
+    // A right to some columns does not cover xmin, and the daemon may not have made its table yet.
+    const bool denied = rows.error().sql_state == kInsufficientPrivilege;
+    if (pin != nullptr || (!denied && rows.error().sql_state != kUndefinedTable))
+      return rows.error();
+    if (denied) request.type.origins_denied = true;
     return RowProof();
   }
   const Rows& row = rows->front();
   if (row.size() == 0) return RowProof{"0", true};  // No row has this xmin.
-  return RowProof{std::string(row.text(0, 0)),
-                  row.truth(0, 2) || PairKnowsRowsOf(request, NumberOf<uint32_t>(row.text(0, 1)))};
+  RowProof proof{std::string(row.text(0, 0)), true, NumberOf<uint32_t>(row.text(0, 1))};
+  const bool before_slot = row.truth(0, 2);
+  if (proof.origin == 0 || (before_slot && !request.type.mapping.GuardsReads())) return proof;
+  const Expected<PairState> pair = ReadPairState(request);
+  proof.passed = pair.ok() && Precedes(proof.origin, pair->known_before);
+  if (proof.passed || !before_slot) return proof;
+  const Expected<std::string> gap = FindGap(request, pin, proof.origin);
+  if (!gap.ok()) return gap.error();
+  proof.passed = gap->empty();
+  return proof;
 }
 
-Done ProveByStream(const Request& request, Transaction* pin) {
-  const auto slot = AskBeforePublish(
-      request, pin, Statement{kSlotHasReader, {request.stores.config.postgres.slot}});
-  if (!slot.ok()) return slot.error();
-  // Without a slot the stream has a gap, and will show no DELETE.
-  if (slot->front().size() == 0) return client::Nothing();
-  const bool connected = slot->front().truth(0, 0);
-  if (connected && AwaitPairOfRow(WithHalfOfTime(request, kPairBeforeLog), pin).ok())
-    return client::Nothing();
-  const Expected<bool> deleted = PairOwesDeletion(connected ? WithHalfOfTime(request) : request);
-  if (deleted.ok() && !*deleted) return client::Nothing();
-  const bool late = SteadyNow() + kPassedRowPause >= request.until;
-  Done passed = AwaitPairOfRow(request, pin);
-  if (passed.ok() || deleted.ok()) return passed;
-  // If the log has used up the time, the wait's own error says nothing about the cause.
-  Error error = late ? UnreadCommitError(request.type.mapping.name) : passed.error();
-  if (deleted.error().sql_state == kInsufficientPrivilege) {
-    error.message += ". Start the daemon, or give the repository's role REPLICATION";
-  } else {
-    absl::StrAppend(&error.message, "; ", deleted.error().message);
+Expected<RowProof> AwaitRowProof(const Request& request, const RowSql& sql, Transaction* pin,
+                                 const char* verb) {
+  for (;; SleepFor(kGapPause)) {
+    Expected<RowProof> proof = ProveRow(request, sql, pin);
+    if (!proof.ok() || proof->passed) return proof;
+    Expected<std::string> gap = GapBeforeRow(request, pin, proof->origin);
+    if (gap.ok() && gap->empty()) {
+      const Done passed = ProveByStream(request, pin, proof->origin);
+      if (!passed.ok()) return DoubtError(request, verb, passed.error());
+      gap = GapBeforeRow(request, pin, proof->origin);  // The pair may have just found one.
+    }
+    if (!gap.ok()) return gap.error();
+    proof->passed = gap->empty();
+    if (proof->passed) return proof;
+    if (SteadyNow() + kGapPause + kTimeToExplain >= request.until) {
+      return DoubtError(request, verb,
+                        {ErrorClass::kDeadline, "the pair may have missed the DELETE: " + *gap});
+    }
   }
-  return error;
 }
 
 }  // namespace fastpath::hybrid::repository

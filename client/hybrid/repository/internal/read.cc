@@ -1,6 +1,10 @@
 #include "client/hybrid/repository/internal/read.h"
 
+#include <algorithm>
+
 #include "client/hybrid/postgres/times.h"
+#include "client/hybrid/repository/internal/passed_row.h"
+#include "client/hybrid/repository/internal/stream_state.h"
 #include "client/hybrid/state/refill_requests.h"
 
 namespace fastpath::hybrid::repository {
@@ -29,16 +33,22 @@ Error ErrorOfRefill(const client::Failure& failure) {
   return error;
 }
 
+enum class Wanted : uint8_t {
+  kEntity,
+  kLatestEntity,
+  kLatestVersion,  // The caller must not use the drafts.
+};
+
 // One read of the stores. Drafts move from the item to the owed row to the row, and it reads them
 // in this order, so it cannot miss a draft on its way.
 class Load {
  public:
-  Load(Request& request, const WriteToken& after, bool latest, Heat heat)
+  Load(Request& request, const WriteToken& after, Wanted wanted, Heat heat)
       : request_(request),
         stores_(request.stores),
         type_(request.type),
         after_(after),
-        latest_(latest),
+        wanted_(wanted),
         heat_(heat) {}
 
   Expected<Cached> Run() {
@@ -47,11 +57,11 @@ class Load {
     }
     if (request_.mode == Mode::kFastpath) type_.modes->Sample(type_.mapping, request_.key);
     if (FastpathLeads(request_.mode)) return Finish(!values_.empty());
-    const bool marked = HasRow(type_.binding->mapping, values_);
     const WriteToken own = type_.cache.OwnWrite(request_.key);
     seen_ = type_.cache.SeenRow(request_.key);
-    const bool current = marked && !latest_ && request_.mode != Mode::kPostgres &&
-                         HasRowOf(after_) && HasRowOf(own) && HasRowOf(seen_);
+    const bool current = Marked() && wanted_ == Wanted::kEntity &&
+                         request_.mode != Mode::kPostgres && HasRowOf(after_) && HasRowOf(own) &&
+                         HasRowOf(seen_);
     if (!type_.HasAllDrafts(values_)) {
       if (Done read = AddOwed(); !read.ok()) return read.error();
     }
@@ -61,14 +71,21 @@ class Load {
     }
 
     Expected<std::optional<StoredRow>> row = ReadRow(request_.until);
+    if (row.ok() && InDoubt(*row)) {
+      if (wanted_ == Wanted::kLatestVersion) {
+        AddRow(**row);
+        return Finish(true);
+      }
+      row = ReadWithProof(std::move(**row));
+    }
     if (!row.ok()) return row.error();
     if (request_.mode == Mode::kPostgres) {
       type_.modes->Compare(type_.binding, request_.key,
                            *row ? std::optional((*row)->projected.values) : std::nullopt);
-    } else if (*row && !marked && !only_row_ && own.entity.empty()) {
+    } else if (*row && !Marked() && !only_row_ && own.entity.empty()) {
       Refill((*row)->projected);
     }
-    if (marked && (heat_ == Heat::kRow || seen_.version != 0)) NoteIfAhead(*row);
+    if (Marked() && (heat_ == Heat::kRow || seen_.version != 0)) NoteIfAhead(*row);
     if (*row) AddRow(**row);
     Cached entry = Finish(row->has_value());
     entry.brief = row->has_value() && !current;
@@ -76,6 +93,8 @@ class Load {
   }
 
  private:
+  bool Marked() const { return HasRow(type_.binding->mapping, values_); }
+
   bool HasRowOf(const WriteToken& token) const {
     return !token.deleted && type_.VersionIn(values_) >= token.version;
   }
@@ -107,13 +126,66 @@ class Load {
     return client::Nothing();
   }
 
-  // The item is whole, so it answers alone if PostgreSQL does not.
+  // A draft that equals its column gives the same answer, whichever row it was saved for.
+  bool InDoubt(const std::optional<StoredRow>& row) const {
+    if (!row || !type_.mapping.GuardsReads()) return false;
+    return std::ranges::any_of(type_.table->fields(), [&](const EntityTable::Field& field) {
+      const client::Value* const draft = field.draft ? values_.Find(field.attribute) : nullptr;
+      return draft != nullptr && !field.Gives(*draft, row->drafts.Find(field.attribute));
+    });
+  }
+
+  // Reads the drafts anew after a proof, and then the row, which must be the proven one.
+  Expected<std::optional<StoredRow>> ReadWithProof(StoredRow before) {
+    const RowSql sql = *request_.Sql();
+    for (int tries = 1; SteadyNow() < request_.until; ++tries) {
+      std::optional<Transaction> transaction;
+      Transaction* const pin = tries >= kTriesWithoutPin ? TryToPin(sql, transaction) : nullptr;
+      const Expected<RowProof> proof = AwaitRowProof(request_, sql, pin, "read");
+      if (!proof.ok()) return proof.error();
+      if (Done read = ReadDraftsAgain(); !read.ok()) return read.error();
+      std::vector<Statement> look{sql.Select()};
+      if (!proof->writer.empty()) look.push_back(sql.Origin(stores_.config.postgres.slot));
+      const auto rows = AskPostgres(request_, pin, std::move(look));
+      if (!rows.ok()) return rows.error();
+      Expected<std::optional<StoredRow>> row = sql.Read(rows->front());
+      if (!row.ok() || pin != nullptr || !InDoubt(*row)) return row;
+      // The columns identify the row if its writer is unknown.
+      const bool same = proof->writer.empty()
+                            ? (*row)->projected.values == before.projected.values &&
+                                  (*row)->drafts == before.drafts
+                            : rows->back().size() > 0 && rows->back().text(0, 0) == proof->writer;
+      if (same) return row;
+      before = std::move(**row);
+    }
+    return Error{ErrorClass::kDeadline,
+                 "cannot read " + type_.mapping.name + ": the row has changed during each try"};
+  }
+
+  // Returns null if the row is gone, or the role may only read it.
+  Transaction* TryToPin(const RowSql& sql, std::optional<Transaction>& transaction) {
+    transaction.emplace(stores_, "read " + type_.mapping.name, request_.until);
+    const auto rows = transaction->Run({sql.Pin(kAnyVersion)});
+    if (rows.ok() && rows->front().size() > 0) return &*transaction;
+    transaction.reset();
+    return nullptr;
+  }
+
+  Done ReadDraftsAgain() {
+    values_ = {};
+    Done read = ReadItem();
+    if (read.ok() && !type_.HasAllDrafts(values_)) read = AddOwed();
+    if (read.ok()) request_.store = Store::kPostgres;
+    return read;
+  }
+
+  // The item is whole, so it answers alone if PostgreSQL does not, or if the row needs a proof.
   Cached FinishWithHotRow() {
     const Expected<std::optional<StoredRow>> row =
         ReadRow(std::min(HalfwayTo(request_.until), SteadyNow() + kHotRowPatience));
-    if (!row.ok()) {
-      // Writes need the same connections, and a read that times out closes them.
-      stores_.hot_rows_from = stores_.Now() + kHotRowPause;
+    // Writes need the same connections, and a read that times out closes them.
+    if (!row.ok()) stores_.hot_rows_from = stores_.Now() + kHotRowPause;
+    if (!row.ok() || InDoubt(*row)) {
       request_.store = Store::kFastpath;
       return Finish(true);
     }
@@ -184,7 +256,7 @@ class Load {
   Stores& stores_;
   EntityType& type_;
   const WriteToken& after_;
-  const bool latest_;
+  const Wanted wanted_;
   const Heat heat_;
   const Instant begun_ = stores_.Now();
   WriteToken seen_;
@@ -228,7 +300,8 @@ Expected<EntityPtr> ReadEntity(Request& request, const WriteToken& after,
   const auto accept = [&](const Cached& entry) {
     return Serves(type, entry, after, options, now) && (heat == Heat::kNone || entry.read_at > now);
   };
-  const auto load = [&] { return Load(request, after, options.latest, heat).Run(); };
+  const Wanted wanted = options.latest ? Wanted::kLatestEntity : Wanted::kEntity;
+  const auto load = [&] { return Load(request, after, wanted, heat).Run(); };
   // Another caller may wait longer for a hot row than this one can. Then the item answers.
   const Instant until = heat == Heat::kRow ? HalfwayTo(request.until) : request.until;
   Expected<Cached> entry =
@@ -236,7 +309,7 @@ Expected<EntityPtr> ReadEntity(Request& request, const WriteToken& after,
           ? request.stores.entities.Get(type.cache.KeyOf(request.key), until, accept, load)
           : load();
   if (heat == Heat::kRow && entry.is(ErrorClass::kDeadline) && SteadyNow() < request.until) {
-    entry = Load(request, after, options.latest, Heat::kItem).Run();
+    entry = Load(request, after, wanted, Heat::kItem).Run();
   }
   type.cache.CountRead(options, request.store == Store::kCache || heat == Heat::kRow);
   if (!entry.ok()) return entry.error();
@@ -245,6 +318,13 @@ Expected<EntityPtr> ReadEntity(Request& request, const WriteToken& after,
 
 Expected<EntityPtr> ReadLatest(Request& request) {
   return ReadEntity(request, {}, {.latest = true});
+}
+
+Expected<std::optional<uint64_t>> ReadRowVersion(Request& request) {
+  const Expected<Cached> entry = Load(request, {}, Wanted::kLatestVersion, Heat::kNone).Run();
+  if (!entry.ok()) return entry.error();
+  const auto* const entity = static_cast<const Entity*>(entry->value.get());
+  return entity == nullptr ? std::nullopt : std::optional(entity->version);
 }
 
 }  // namespace fastpath::hybrid::repository

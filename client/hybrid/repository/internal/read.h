@@ -1,4 +1,5 @@
-// Reads one entity: from the cache, else from its item, else from its owed row and its row.
+// Reads one entity: from the cache, else from its item, else from its owed row and its row. With
+// `keys_reused = true`, a row gets drafts only if they are known to be its own (passed_row.h).
 //
 // Threads: any; calls block.
 #pragma once
@@ -16,6 +17,8 @@ std::optional<EntityPtr> FindEntity(Stores& stores, const EntityType& type, cons
                                     Instant now);
 // From the stores that lead its attributes.
 Expected<EntityPtr> ReadLatest(Request& request);
+// Its version, or nothing if it does not exist. A doubt about its drafts does not delay this.
+Expected<std::optional<uint64_t>> ReadRowVersion(Request& request);
 
 // Whether the item alone tells the whole entity.
 bool IsWhole(const Request& request, const client::Item& item);

@@ -85,17 +85,15 @@ Expected<bool> RowStillHas(Request& request, uint64_t seen) {
 
 // The item may only be late or expired, so the row decides.
 Expected<Saved> ApplyIfRowAgrees(Request& request, const client::Update& update, uint64_t seen) {
-  const Expected<EntityPtr> current = ReadLatest(request);
-  if (!current.ok()) return current.error();
-  if (*current == nullptr || (seen != kAnyVersion && (*current)->version != seen)) {
-    request.type.cache.Bust(request.key, 0);
-    return request.Mismatch(seen, *current);
-  }
+  const Expected<std::optional<uint64_t>> version = ReadRowVersion(request);
+  if (!version.ok()) return version.error();
+  if (!*version || (seen != kAnyVersion && **version != seen))
+    return ExplainMismatch(request, seen);
   Condition not_newer;
   if (seen != kAnyVersion) not_newer = !(Attr(PathOf(request.type.version_attribute)) > seen);
   Expected<Saved> saved = Apply(request, update, std::move(not_newer), std::nullopt);
   if (saved.is(ErrorClass::kConflict)) return ExplainMismatch(request, seen);
-  if (saved.ok()) saved->version = (*current)->version;
+  if (saved.ok()) saved->version = **version;
   if (saved.ok()) saved->token.version = saved->version;
   return saved;
 }

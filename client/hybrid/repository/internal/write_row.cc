@@ -11,10 +11,6 @@
 namespace fastpath::hybrid::repository {
 namespace {
 
-// After so many tries of Publish, the row changes too often to be recognised by its xmin.
-constexpr int kTriesWithoutPin = 3;
-constexpr char kUndefinedTable[] = "42P01";
-
 // The steps that all writes of a row share: Begin, Change, Commit.
 class RowWrite {
  public:
@@ -49,7 +45,7 @@ class RowWrite {
   // Begins with a claim, and returns the columns that the row's own draft sets.
   Expected<Assignments> BeginWithDraft(uint64_t seen) {
     if (!sql_.ok()) return sql_.error();
-    if (!request_.type.mapping.EndsDrafts()) return ClaimDraft();
+    if (!request_.type.mapping.GuardsPublish()) return ClaimDraft();
     Row before;  // The columns identify the row if its writer is unknown.
     for (int tries = 0;; ++tries) {
       const Expected<RowProof> proof = Prove(tries, seen);
@@ -134,11 +130,8 @@ class RowWrite {
       if (!rows.ok()) return rows.error();
       if (rows->front().size() == 0) return Mismatch(seen);
     }
-    Expected<RowProof> proof = ProveRow(request_, *sql_, pin);
-    if (!proof.ok() || proof->passed || tries == 0) return proof;
-    if (const Done passed = ProveByStream(request_, pin); !passed.ok()) return passed.error();
-    proof->passed = true;
-    return proof;
+    if (tries == 0) return ProveRow(request_, *sql_, pin);
+    return AwaitRowProof(request_, *sql_, pin, "publish");
   }
 
   Error Mismatch(uint64_t seen) {
@@ -157,7 +150,7 @@ class RowWrite {
 };
 
 bool KeepsOrigins(const EntityType& type) {
-  return type.mapping.EndsDrafts() && !type.origins_denied;
+  return type.mapping.GuardsPublish() && !type.origins_denied;
 }
 
 // For a key without a row. If the item still has one, the pair has not reached its DELETE.

@@ -72,12 +72,18 @@ inline client::Item DraftOf(const std::string& text) { return MakeItem({{"draft"
 // One process of an application.
 class Process {
  public:
-  explicit Process(const std::string& entity, RepositoryOptions options = {}) {
+  // `edit` changes the mapping file for this process alone.
+  explicit Process(const std::string& entity, RepositoryOptions options = {},
+                   const std::function<void(PairConfig&)>& edit = nullptr) {
     options.entities = {entity};
     options.deadline = kPatience;
     options.clock = [this] { return Instant(1h + passed.load()); };
     options.observer = [this](const Span& span) { Observe(span); };
     repository_ = Must(Repository::Open(FromServers("FASTPATH_PAIR_CONFIG"), options));
+    if (!edit) return;
+    PairConfig config = repository_->config();
+    edit(config);
+    repository_ = Must(Repository::Open(config, options));
   }
   Repository* operator->() { return &*repository_; }
 
@@ -148,6 +154,11 @@ class Process {
 struct PausedPair {
   PausedPair() { Ask("pause_pair"); }
   ~PausedPair() { Ask("resume_pair"); }
+};
+
+struct EndedPair {
+  EndedPair() { Ask("end_pair"); }
+  ~EndedPair() { Ask("start_pair"); }
 };
 
 inline void InThreads(int count, const std::function<void(int)>& work) {

@@ -29,6 +29,7 @@ CREATE TABLE reused (LIKE proposals INCLUDING ALL);
 CREATE TABLE reused_fresh (LIKE proposals INCLUDING ALL);
 CREATE TABLE stayed (LIKE proposals INCLUDING ALL);
 CREATE TABLE unread (LIKE proposals INCLUDING ALL);
+CREATE TABLE owned (LIKE proposals INCLUDING ALL);
 CREATE TABLE lines (owner uuid, n int, "odd"".name" jsonb, colour text, PRIMARY KEY (owner, n));
 CREATE TABLE audit (what text UNIQUE DEFERRABLE INITIALLY DEFERRED);
 """
@@ -50,6 +51,15 @@ row_version = "version"
 name = "lines"
 from = "public.lines"
 key = { owner = "{owner}", line = "LINE#{n}" }
+[[mapping]]
+name = "owned"
+from = "public.owned"
+key = { id = "{id}" }
+write_behind = { draft = "draft" }
+seed_drafts = true
+delete_ends_drafts = true
+protect = true
+fresh = true
 [[mapping]]
 name = "cards"
 key = { id = "{id}" }

@@ -286,11 +286,6 @@ RepositoryOptions WithColumnRole(Process& admin, const std::string& role, const 
   return options;
 }
 
-struct EndedPair {
-  EndedPair() { Ask("end_pair"); }
-  ~EndedPair() { Ask("start_pair"); }
-};
-
 TEST(Writes, PublishTellsAnUpdateFromADeleteWithoutTheDaemon) {
   Process app("unread");
   Process with_log("unread", WithColumnRole(app, "with_log", "REPLICATION"));
@@ -332,8 +327,7 @@ TEST(Writes, PublishTellsAnUpdateFromADeleteWithoutTheDaemon) {
     }
     expect_refusal(app, moved);
     Must(app->Save(stayed, DraftOf("secret"), kAnyVersion));
-    for (const Key& key : {stayed, moved})
-      expect_refusal(without_log, key, "the daemon, or give the repository's role REPLICATION");
+    for (const Key& key : {stayed, moved}) expect_refusal(without_log, key, "no daemon");
     await_no_copy();
     app.Sql("SELECT pg_create_physical_replication_slot('fastpath_publish_log_copy')");
     expect_refusal(with_log, stayed, "fastpath_publish_log_copy");
