@@ -8,17 +8,34 @@
 namespace fastpath::hybrid {
 namespace {
 
-// Selects a row for each column. The last value is its place in the key, from 1. A mapping's key is
-// that of the replica identity.
+// Selects a row for each column. The eighth value is its place in the key, from 1. A mapping's key
+// is that of the replica identity.
+//
+// The last value tells whether the column never repeats: it is an identity, or its whole default is
+// a sequence's next value or a new UUID. A sequence must not cycle. A column with a foreign key
+// gets its values from the other table, whatever its default is.
 constexpr char kColumnsQuery[] = R"(
 SELECT n.nspname, c.relname, a.attname, a.atttypid, a.atttypmod, NOT a.attnotnull,
-  a.attgenerated <> '', array_position(key.columns, a.attnum)
+  a.attgenerated <> '', array_position(key.columns, a.attnum),
+  (fill.text ~ '^\(?(\w+\.)?(gen_random_uuid|uuidv[47]|uuid_generate_v(1|1mc|4|7))\(\)(\)::text)?$'
+    OR EXISTS (SELECT FROM pg_depend d JOIN pg_sequence s ON s.seqrelid = d.objid
+      WHERE (d.classid, d.refclassid) = ('pg_class'::regclass, 'pg_class'::regclass)
+        AND (d.refobjid, d.refobjsubid, d.deptype) = (c.oid, a.attnum, 'i') AND NOT s.seqcycle)
+    OR fill.text ~ '^nextval\(''[^'']+''::regclass\)$'
+    AND EXISTS (SELECT FROM pg_depend d JOIN pg_sequence s ON s.seqrelid = d.refobjid
+      WHERE (d.classid, d.refclassid) = ('pg_attrdef'::regclass, 'pg_class'::regclass)
+        AND d.objid = fill.oid AND NOT s.seqcycle))
+  AND NOT EXISTS (SELECT FROM pg_constraint
+    WHERE conrelid = c.oid AND contype = 'f' AND a.attnum = ANY (conkey))
 FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
   LEFT JOIN LATERAL (
     SELECT (indkey::int2[])[0:indnkeyatts - 1] AS columns FROM pg_index
     WHERE indrelid = c.oid AND (indisprimary OR indisreplident)
     ORDER BY indisreplident DESC LIMIT 1) key ON true
   JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped
+  LEFT JOIN LATERAL (
+    SELECT oid, CASE WHEN a.attgenerated = '' THEN pg_get_expr(adbin, 0) END AS text
+    FROM pg_attrdef WHERE (adrelid, adnum) = (c.oid, a.attnum)) fill ON true
 WHERE )";
 
 void AddColumn(const Rows& rows, int row, TableInfo& table) {
@@ -28,6 +45,7 @@ void AddColumn(const Rows& rows, int row, TableInfo& table) {
   column.modifier = NumberOf<int32_t>(rows.text(row, 4));
   column.nullable = rows.truth(row, 5);
   column.generated = rows.truth(row, 6);
+  column.never_repeats = rows.truth(row, 8);
   if (rows.null(row, 7)) return;
   const size_t place = NumberOf<size_t>(rows.text(row, 7));
   if (table.primary_key.size() < place) table.primary_key.resize(place);

@@ -42,7 +42,9 @@ class Writer {
                     "\nfrom = ", TomlText(SourceText(table)), "\n");
     AddKey(table);
     Warn(table, "No key fits a row, which is then set aside, if: ", UnfitKeys(table));
-    text_ += "seed_drafts = true\ndelete_ends_drafts = true\nleave_secrets = true\n";
+    text_ += "seed_drafts = true\ndelete_ends_drafts = true\n";
+    AddKeysReused(table);
+    text_ += "leave_secrets = true\n";
     if (fresh_) text_ += "protect = true\nfresh = true\n";
     const TableInfo rest = LeaveSecrets(table);
     AddForms(rest);
@@ -56,7 +58,9 @@ class Writer {
         "# With `leave_secrets`, columns that are named like secrets stay out, also later ones.\n"
         "# With `seed_drafts`, a column that you name in `write_behind` starts from its value.\n"
         "# With `delete_ends_drafts`, a deleted row's drafts do not go to the next row of its "
-        "key.\n" +
+        "key.\n"
+        "# With `keys_reused = true`, a repository proves that a draft is its row's own, and may "
+        "wait for the daemon.\n" +
         text_;
     if (!left_out_.empty()) text += "\n# Left out:\n" + left_out_;
     return text;
@@ -124,6 +128,17 @@ class Writer {
                       TomlText(absl::StrJoin(braced, "#")));
     }
     absl::StrAppend(&text_, " }\n");
+  }
+
+  // Programs often supply the generated part of a longer key, to add a row to an existing group.
+  void AddKeysReused(const TableInfo& table) {
+    const auto is_generated = [&](const std::string& name) {
+      return std::ranges::find(table.columns, name, &TableInfo::Column::name)->never_repeats;
+    };
+    text_ += std::ranges::all_of(table.primary_key, is_generated)
+                 ? "keys_reused = false  # The database generates the keys. Set true if a deleted "
+                   "row's key can come back.\n"
+                 : "keys_reused = true  # Set false if a deleted row's key never comes back.\n";
   }
 
   // The values of the primary key that AddKey's templates cannot take.

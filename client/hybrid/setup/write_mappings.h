@@ -18,6 +18,7 @@ struct TableInfo {
     int32_t modifier = -1;
     bool nullable = false;
     bool generated = false;
+    bool never_repeats = false;  // The database gives each new row a value that no row has had.
   };
   std::string schema;
   std::string name;

@@ -81,6 +81,12 @@ absl::Status CheckDrafts(Postgres& postgres, const std::vector<Mapping>& mapping
                        " outlives the DELETE of its row, and overwrites ",
                        "the next row with that key: add delete_ends_drafts = true to the mapping, "
                        "and look for older ones with `fastpath-pair owed`"));
+    } else if (!mapping.keys_reused) {
+      found.notes.push_back(absl::StrCat(
+          "mapping ", mapping.name,
+          " does not say whether a deleted row's key is ever used again. If it is, add keys_reused "
+          "= true, or a repository can read a new row with the old one's draft. If not, add "
+          "keys_reused = false, and Publish never waits for the daemon"));
     }
     if (absl::Status status = CheckDraftColumns(postgres, mapping, role, found); !status.ok())
       return status;

@@ -5,6 +5,7 @@ import json
 import time
 import urllib.request
 
+import both_stores
 import drafts
 import pair
 import seeded
@@ -75,6 +76,28 @@ class DeletedRows(seeded.Case):
         self.assertEqual(sorted(item["id"] for item in self.table.scan()["Items"]), [3, 6])
         self.daemon.do("verify")
         self.assertEqual(self.notes_after_inserting(*range(1, 7)), ["new", "new", "after", "new", "new", "early"])
+
+    def test_keys_reused_changes_nothing_for_the_daemon(self):
+        self.begin_late("choice", ENDS + "# choice\n")
+        noted = self.daemon.run("check")
+        self.assertEqual(noted.returncode, 0)
+        self.assertRegex(noted.stdout, "note .* keys_reused = true")
+
+        def state():
+            items = both_stores.dynamodb(self.world.fastpath).Table("fastpath_pair")
+            record, definition = (items.get_item(Key={"key": f"choice/{name}"}, ConsistentRead=True)["Item"]
+                                  for name in ("mapping/choice", "definition"))
+            return record["run"], definition["mappings"]["text"]
+        before = state()
+        for key, (old, new) in enumerate([("# choice", "keys_reused = true"), ("reused = true", "reused = false")], 1):
+            self.daemon.end()
+            self.edit_config(old, new)
+            self.assertNotIn("keys_reused", self.daemon.run("check").stdout)
+            self.save(key)
+            self.sql(f"DELETE FROM @ WHERE id = {key}; INSERT INTO @ VALUES ({key}, 'second', 0, 'new')")
+            self.start()
+            self.assertEqual(state(), before)
+        self.assertEqual(self.listed("--held"), [(1, "secret"), (2, "secret")])
 
     def test_without_the_setting_only_written_drafts_go(self):
         self.begin_late("unset", LATE)

@@ -50,6 +50,7 @@ TEST(WriteMappings, ATableIsAFewLines) {
                         "key = { \"id\" = \"{id}\" }\n"
                         "seed_drafts = true\n"
                         "delete_ends_drafts = true\n"
+                        "keys_reused = true  # Set false if a deleted row's key never comes back.\n"
                         "leave_secrets = true\n"
                         "# \"price\": type money is printed with the currency that the server "
                         "is set to\n"
