@@ -38,7 +38,7 @@ endfunction()
 #
 # Cold sources match one of the regular expressions in FASTPATH_COLD. They parse command lines and settings, or do an
 # operator's rare work. They form one unit with little optimisation, which halves its time.
-set(FASTPATH_UNIT_SOURCES 40) # The compiler needs up to 1.5 GB for such a unit.
+set(FASTPATH_UNIT_SOURCES 40) # The compiler needs up to 2.1 GB for such a unit; build_jobs in lib.sh plans for that.
 function(fastpath_units)
   list(JOIN FASTPATH_COLD "|" is_cold)
   foreach(target ${ARGN})

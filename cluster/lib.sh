@@ -56,10 +56,41 @@ share_objects() {
   export CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime
 }
 
-# build_jobs: prints how many compilers may run at once: one for each processor, if each gets 1.5 GB.
-build_jobs() {
-  awk -v jobs="$(nproc)" '/^MemAvailable/ { fit = int($2 / 1500000); print fit < 1 ? 1 : fit < jobs ? fit : jobs }' /proc/meminfo
+# room_in_group FOLDER: prints the kB that a control group of version 1 or 2 has left, or nothing if it has no limit.
+# Cached files count as room, since the kernel gives them up.
+room_in_group() {
+  { cat "$1"/memory.{max,high,limit_in_bytes,stat} 2>/dev/null || true; } | awk '
+    /^[0-9]+$/ && (limit == "" || $1 < limit) { limit = $1 }
+    $1 ~ /^(anon|shmem|total_rss)$/ { used += $2 }
+    END { if (limit != "") printf "%.0f\n", (limit - used) / 1024 }'
 }
+
+# available_kb: prints the memory that this machine, this process's control groups and their parents all have left.
+# In a container the mount itself is the container's group. Tests name their own /proc and /sys in FASTPATH_KERNEL_FILES.
+available_kb() {
+  local top=${FASTPATH_KERNEL_FILES:-} controllers path
+  {
+    awk '/^MemAvailable/ { print $2 }' "$top/proc/meminfo"
+    [[ ! -r $top/proc/self/cgroup ]] || while IFS=: read -r _ controllers path; do
+      [[ -z $controllers || ,$controllers, == *,memory,* ]] || continue
+      path=${path%/}/
+      while [[ $path == */* ]]; do
+        path=${path%/*}
+        room_in_group "$top/sys/fs/cgroup${controllers:+/memory}$path"
+      done
+    done <"$top/proc/self/cgroup"
+  } | sort -n | sed -n 1p
+}
+
+# jobs_of KB: prints how many jobs may run at once: one for each processor, if each gets that much memory.
+jobs_of() {
+  local fit=$(($(available_kb) / $1)) processors
+  processors=$(nproc)
+  say $((fit < 1 ? 1 : fit < processors ? fit : processors))
+}
+
+# build_jobs: likewise for compilers. The largest units need 2.1 GB.
+build_jobs() { jobs_of 2200000; }
 
 # compile_minutes MINUTES: prints how long a build takes here that takes MINUTES on one recent processor.
 # The longest unit and the order of the libraries keep it above an eighth of that.

@@ -4,6 +4,10 @@
 # The scripts install packages on Debian and its descendants, if apt offers sufficient versions. On another system
 # they list the packages and end. A user who has installed the equivalents goes on with FASTPATH_INSTALL=no.
 
+# The files that run-apt keeps while it installs. The note lists the services to disable. Never change the mark.
+service_policy=${DPKG_ROOT:-}/usr/sbin/policy-rc.d install_note=${DPKG_ROOT:-}/var/lib/fastpath-installing
+policy_mark='# Made by Fastpath while it installs packages. Its next run removes this file, and so may you.'
+
 # os_field NAME: prints a field of os-release(5), or nothing. Tests name their own file in FASTPATH_OS_RELEASE.
 os_field() {
   local file=${FASTPATH_OS_RELEASE:-/etc/os-release}
@@ -122,13 +126,36 @@ need_root() { # need_root COMMAND: ends the script unless it can run this as roo
   $1"
 }
 
-as_root() { if [[ $(id -u) == 0 ]]; then "$@"; else sudo "$@"; fi; }
+run_apt() { if [[ $(id -u) == 0 ]]; then "$root/cluster/run-apt" "$@"; else sudo "$root/cluster/run-apt" "$@"; fi; }
 
+# update_apt: one dead source fails apt's update, although the others may offer all that is needed.
 update_apt() {
+  local code=0
   [[ -z ${apt_is_updated:-} ]] || return 0
   need_root 'apt-get update'
-  as_root apt-get update -qq || die 'apt-get update failed'
+  run_apt update || code=$?
+  ((code == 0 || code == 100)) || die 'could not run apt-get update as root'
+  ((code == 0)) || say 'apt could not update all its lists; going on with the packages that it offers' >&2
   apt_is_updated=yes
+  ((code == 0)) || apt_is_updated=partly
+}
+
+has_own_policy() { grep -qsxF "$policy_mark" "$service_policy"; }
+
+# clear_leftovers: finishes an installation that was killed, unless it still runs. It does so once for each script.
+clear_leftovers() {
+  [[ -z ${leftovers_are_cleared:-} ]] || return 0
+  leftovers_are_cleared=yes
+  if { has_own_policy || [[ -e $install_note ]]; } && flock --nonblock "${service_policy%/*}" true; then
+    say 'finishing an installation of packages that was interrupted'
+    run_apt install || say "could not finish it; as root, run: $(shown "$root/cluster/run-apt") install"
+  fi
+  # Fastpath 0.4 wrote these lines without a mark. So do administrators, and images, which usually have no init.
+  if [[ -e ${DPKG_ROOT:-}/sbin/init && -r $service_policy && $(<"$service_policy") == $'#!/bin/sh\nexit 101' ]]; then
+    say "$service_policy keeps apt from starting and restarting any service. Fastpath 0.4 or older left such a file
+if its installation was interrupted. If you did not make it: sudo rm $service_policy
+If you did, add a comment to it, which ends this message." >&2
+  fi
 }
 
 # refuse_system WHY: ends the script, and tells the user how to go on.
@@ -158,6 +185,7 @@ Fastpath needs at least GCC 12 and CMake 3.25, and its pairing needs PostgreSQL 
   fi
   if [[ ${#too_old[@]} != 0 || ${#absent[@]} != 0 ]]; then
     [[ ${#too_old[@]} != 0 ]] || ! descends_from ubuntu || hint=$'\nMany packages are in Ubuntu\'s component universe: sudo add-apt-repository universe'
+    [[ ${apt_is_updated:-} != partly ]] || hint=$'\nA source that apt could not read may have them. Mend it, and try again.'
     refuse_system "nothing was installed, because ${system:-this system} lacks these packages:
 
 $(printf '  %s\n' "${too_old[@]}" "${absent[@]/%/, which apt does not offer}")
@@ -173,7 +201,8 @@ in another way."
 check_system() {
   local missing chosen left_out
   [[ $(uname -s) == Linux ]] || die "Fastpath runs only on Linux, and this is $(uname -s).
-Install Debian or Ubuntu in a virtual machine or a container, and run the same command there."
+With Docker, build and run the image: see \"The image\" in cluster/INSTALLING.md. Its build on arm64, as on a recent Mac,
+is untried. Or install Debian or Ubuntu in a virtual machine, and run the same command there."
   [[ $(getconf LONG_BIT 2>/dev/null) != 32 ]] || die 'Fastpath needs a 64-bit system, and this one has 32 bits'
   if [[ ${FASTPATH_INSTALL:-} != no ]]; then
     mapfile -t missing < <(missing_packages "$@")
@@ -188,8 +217,9 @@ Install Debian or Ubuntu in a virtual machine or a container, and run the same c
 # install_idle NAME...: installs the missing ones, and removes none. Services that come with them are not started,
 # neither now nor at the next boot.
 install_idle() {
-  local name unit installed needed missing=() units=() policy=/usr/sbin/policy-rc.d made=no good=no chosen left_out
+  local name installed needed missing=() chosen left_out
   [[ ${FASTPATH_INSTALL:-} != no ]] || return 0
+  clear_leftovers
   installed=$(installed_versions) needed=$(listed_packages '>=')
   for name; do suffices "$installed" "$name" || missing+=("$name"); done
   [[ ${#missing[@]} == 0 ]] && return
@@ -200,33 +230,8 @@ install_idle() {
   fi
   for name in "${left_out[@]}"; do say "skipped $name: apt does not offer it, and it is optional"; done
   [[ ${#chosen[@]} == 0 ]] && return
-  for name in "${chosen[@]}"; do
-    case $name in
-      etcd-server) unit=etcd ;;
-      redis-server) unit=redis-server ;;
-      postgresql-*) unit=postgresql ;;
-      prometheus | haproxy | patroni) unit=$name ;;
-      *) continue ;;
-    esac
-    [[ -e /lib/systemd/system/$unit.service ]] || units+=("$unit") # An existing service stays as it is.
-  done
   say "installing ${chosen[*]}"
-  if [[ ! -e $policy ]]; then
-    made=yes
-    printf '#!/bin/sh\nexit 101\n' | as_root tee "$policy" >/dev/null
-    as_root chmod 755 "$policy"
-  fi
-  if as_root env DEBIAN_FRONTEND=noninteractive \
-    apt-get install -y -qq --no-install-recommends --no-remove "${chosen[@]}" >/dev/null; then
-    good=yes
-  fi
-  [[ $made == no ]] || as_root rm -f "$policy"
-  [[ $good == yes ]] || die "apt-get install failed. To see why, run: apt-get install --no-install-recommends ${chosen[*]}"
-  if [[ -d /run/systemd/system ]]; then
-    for unit in "${units[@]}"; do
-      as_root systemctl disable -q "$unit" || say "could not disable the service $unit"
-    done
-  fi
+  run_apt install "${chosen[@]}" || die "could not install ${chosen[*]}"
 }
 
 # install_packages KIND...: installs the missing packages that cluster/packages.txt lists for these kinds.
@@ -239,15 +244,19 @@ install_packages() {
 
 # install_from_conda NAME FOLDER PACKAGE...: installs conda-forge's builds in .build/FOLDER, for tests. Without
 # micromamba, or if the installation fails, the suites that need it are skipped.
-install_from_conda() {
+install_from_conda() (
   local folder=$root/.build/$2
   [[ ! -e $folder/installed ]] && command -v micromamba >/dev/null || return 0
+  mkdir -p "$root/.build/conda-packages"
+  exec 7<"$root/.build/conda-packages"
+  flock 7 # Another run may be installing the same.
+  [[ ! -e $folder/installed ]] || return 0
   say "installing $1 in $folder"
-  rm -rf "$folder" && mkdir -p "$root/.build"
+  rm -rf "$folder"
   if CONDA_PKGS_DIRS=$root/.build/conda-packages \
     micromamba create -y -p "$folder" -c conda-forge "${@:3}" >"$folder.log" 2>&1; then
     touch "$folder/installed"
   else
     say "could not install $1, so its suites are skipped: see $folder.log"
   fi
-}
+)

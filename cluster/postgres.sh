@@ -42,12 +42,12 @@ Install PostgreSQL $made, or set FASTPATH_PG_BIN to the folder of its programs. 
 remove this cluster with all its data: cluster/down --data $(quoted "$1") --wipe"
 }
 
-# make_postgres DATA: makes the server's folder if there is none.
+# make_postgres DATA: makes the server's folder if there is none. It gets its name once it is complete.
 make_postgres() {
-  local data=$1 password
+  local data=$1 new=$1/postgres.new password
   [[ -e $data/postgres/PG_VERSION ]] && return
-  rm -rf "$data/postgres" # From an interrupted start.
-  mkdir -p "$data/postgres" "$data/log"
+  rm -rf "$data/postgres" "$new" # From an interrupted start.
+  mkdir -p "$new" "$data/log"
   password=$(random_text 32 A-Za-z0-9)
   (
     umask 077
@@ -55,23 +55,24 @@ make_postgres() {
     say "127.0.0.1:*:*:fastpath:$password" >"$data/postgres.pass"
   )
   if [[ $(id -u) == 0 ]] && ! has_namespaces; then
-    chown postgres: "$data/postgres"
-    (as_not_root test -w "$data/postgres") ||
+    chown postgres: "$new"
+    (as_not_root test -w "$new") ||
       die "PostgreSQL does not run as root, and the user postgres cannot reach $data; name another --data"
   fi
   # initdb opens its input again. The user postgres may do that only with a pipe of its own.
-  (as_not_root sh -c 'cat | "$@"' sh "$pg_bin/initdb" -D "$data/postgres" -U fastpath -A scram-sha-256 -E UTF8 --no-locale \
+  (as_not_root sh -c 'cat | "$@"' sh "$pg_bin/initdb" -D "$new" -U fastpath -A scram-sha-256 -E UTF8 --no-locale \
     --pwfile=/dev/stdin <"$data/postgres.password") >"$data/log/initdb.log" 2>&1 || {
     cat "$data/log/initdb.log" >&2
     die "initdb failed"
   }
-  (as_not_root tee -a "$data/postgres/postgresql.conf") >/dev/null <<END
+  (as_not_root tee -a "$new/postgresql.conf") >/dev/null <<END
 listen_addresses = '127.0.0.1'
 port = $(pg_port)
 unix_socket_directories = ''
 wal_level = logical
 max_slot_wal_keep_size = 1GB
 END
+  mv -T "$new" "$data/postgres"
 }
 
 # query_postgres DATA DATABASE [ARGUMENT...]: runs psql with these arguments.
@@ -213,6 +214,6 @@ stop_postgres() {
 
 # wipe_postgres DATA
 wipe_postgres() {
-  rm -rf "$1/postgres"
+  rm -rf "$1/postgres" "$1/postgres.new"
   rm -f "$1/postgres.pass" "$1/postgres.password" "$1/pair.toml"
 }

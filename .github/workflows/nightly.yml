@@ -1,4 +1,5 @@
 # Runs the long tests every night, in parts side by side, and the short run on the other supported systems.
+# It also follows README as a user with sudo, and compiles the image.
 name: nightly
 on:
   schedule:
@@ -28,6 +29,7 @@ jobs:
           # Only this system's Patroni and PostgreSQL can keep the pair's slot.
           - {name: debian-13, image: "debian:13", command: tests/run && tests/run --long --strict hybrid_patroni}
           - {name: ubuntu-24.04, image: "ubuntu:24.04", command: tests/run}
+          - {name: ubuntu-26.04, image: "ubuntu:26.04", command: tests/run}
     uses: ./.github/workflows/suites.yml
     with:
       name: short-${{ matrix.name }}
@@ -35,3 +37,49 @@ jobs:
       image: ${{ matrix.image }}
       runner: ubuntu-24.04
       minutes: 60
+
+  # The runner is a whole machine with systemd, and its user is not root.
+  sudo:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - name: Note the state of the services
+        run: |
+          test "$(id -u)" != 0
+          cat >"$RUNNER_TEMP/services" <<'END'
+          cat /usr/sbin/policy-rc.d /var/lib/fastpath-installing
+          systemctl is-enabled --quiet postgresql && echo enabled
+          systemctl is-active --quiet postgresql && echo active
+          true
+          END
+          sh "$RUNNER_TEMP/services" >"$RUNNER_TEMP/before"
+      - run: cluster/up --with-postgres && cluster/down --wipe
+      - run: tests/run
+      - name: The services are as before, and root owns no file of the checkout
+        run: |
+          sh "$RUNNER_TEMP/services" | diff "$RUNNER_TEMP/before" -
+          test -z "$(find . -user root)"
+
+  image:
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 90
+    env:
+      COMPOSE_FILE: cluster/container/compose.yaml
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: docker build -f cluster/container/Containerfile -t localhost/fastpath:dev .
+      - name: The compose file's cluster serves a row of PostgreSQL
+        run: |
+          docker compose up --wait
+          docker compose exec -T pair fastpath-pair wait
+          docker compose exec -T node1 fastpath item get products --key '{"sku":"lamp-1"}'
+          docker compose down --volumes

@@ -3,7 +3,8 @@ add_test(NAME cluster_dumpavail COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/dumpavail_te
 add_test(NAME cluster_systems COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/systems_test.sh ${CMAKE_SOURCE_DIR})
 add_test(NAME cluster_monitoring
          COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/monitoring/monitoring_test.py)
-set_tests_properties(cluster_dumpavail cluster_systems cluster_monitoring PROPERTIES LABELS style TIMEOUT 300)
+add_test(NAME cluster_installing COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/installing_test.py)
+set_tests_properties(cluster_dumpavail cluster_systems cluster_installing cluster_monitoring PROPERTIES LABELS style TIMEOUT 300)
 add_test(NAME cluster_old_pch COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/old_pch_test.sh ${CMAKE_CXX_COMPILER})
 set_tests_properties(cluster_old_pch PROPERTIES LABELS style TIMEOUT 120 SKIP_RETURN_CODE 77)
 

@@ -15,20 +15,20 @@ cp -r "$1"/tests/{run,runner} "$copy/tests"
 offers=$1/tests/cluster/offers.txt
 unset FASTPATH_INSTALL FASTPATH_DATA
 export PATH=$work/bin:$PATH FASTPATH_OS_RELEASE=$work/os-release FASTPATH_PG_BIN=$work/pg
-export APT_CONFIG=$work/apt.conf DPKG_ADMINDIR=$work/apt/var/lib/dpkg
+export APT_CONFIG=$work/apt.conf DPKG_ROOT=$work/apt DPKG_ADMINDIR=$work/apt/var/lib/dpkg
 
 system() { # system ID VERSION [ID_LIKE]
   printf 'ID=%s\nVERSION_ID="%s"\nPRETTY_NAME="%s %s"\nID_LIKE="%s"\n' "$1" "$2" "$1" "$2" "${3:-}" >"$work/os-release"
 }
 stand_in() { printf '#!/bin/sh\n%s\n' "$2" >"$work/$1" && chmod +x "$work/$1"; } # stand_in PATH SCRIPT
 nothing_was_done() { [[ ! -e $copy/.data && ! -e $copy/.build ]] || fail "made: $(ls -A "$copy")"; }
-# The user is not root, so every change of the machine goes to the stand-in for sudo. It only simulates an installation.
+# The user is not root, so every change of the machine goes to the stand-in for sudo. It only simulates an installation;
+# installing_test.py makes real ones.
 stand_in bin/id 'echo 1000'
-stand_in bin/sudo "echo \"\$*\" >>'$work/as-root'
-case \$* in
-  tee*) cat ;;
-  'apt-get update'*) \"\$@\" ;;
-  env*'apt-get install'*) \"\$@\" --simulate ;;
+stand_in bin/sudo "shift; echo \"apt-get \$*\" >>'$work/as-root'
+case \$1 in
+  update) apt-get -qq update ;;
+  install) apt-get -qq --simulate \"\$@\" >/dev/null ;;
 esac"
 stand_in bin/micromamba 'exit 1'
 stand_in bin/cmake 'echo the build began; exit 1'
@@ -73,6 +73,7 @@ step 'another kernel'
 stand_in bin/uname 'echo Darwin'
 expect_refused 'only on Linux' "$copy/cluster/up" --bin "$work/bin"
 FASTPATH_INSTALL=no expect_refused 'virtual machine' "$copy/tests/run"
+expect_refused '"The image" in cluster/INSTALLING.md' "$copy/cluster/up"
 rm "$work/bin/uname"
 stand_in bin/getconf 'echo 32'
 expect_refused '64-bit' "$copy/cluster/up"
@@ -94,6 +95,40 @@ echo 15 >"$copy/.data/postgres/PG_VERSION"
 stand_in pg/postgres 'echo "postgres (PostgreSQL) 17.6 (Debian 17.6-0+deb13u1)"'
 expect_refused 'PostgreSQL 15 made' "$copy/cluster/up" --with-postgres --bin "$work/bin"
 [[ ! -e $copy/.data/run ]] || fail 'a node was started'
+
+step "an initdb that is killed leaves no folder that looks complete"
+rm -r "$copy/.data/postgres"
+# shellcheck disable=SC2016 # The stand-in expands it.
+stand_in pg/initdb 'echo 17 >"$2/PG_VERSION"; kill -9 $$'
+# shellcheck disable=SC2016 # The inner shell expands it.
+expect_refused 'initdb failed' bash -euc 'source "$0/lib.sh"; source "$0/postgres.sh"; pg_bin=$FASTPATH_PG_BIN; make_postgres "$1"' \
+  "$copy/cluster" "$copy/.data"
+[[ ! -e $copy/.data/postgres/PG_VERSION ]] || fail 'the next start would use that folder'
+
+step 'compilers get 2.2 GB each, of the machine and of every control group above them'
+stand_in bin/nproc 'echo 8'
+kernel_says() { mkdir -p "$(dirname "$work/kernel/$1")" && printf '%s\n' "${@:2}" >"$work/kernel/$1"; } # kernel_says FILE LINE...
+expect_jobs() {
+  local jobs
+  # shellcheck disable=SC2016 # The inner shell expands it.
+  jobs=$(FASTPATH_KERNEL_FILES=$work/kernel bash -euo pipefail -c 'source "$0" && build_jobs' "$copy/cluster/lib.sh")
+  [[ $jobs == "$1" ]] || fail "$jobs compilers instead of $1"
+}
+gb=1024000000
+kernel_says proc/meminfo 'MemAvailable: 64000000 kB' && expect_jobs 8
+kernel_says proc/meminfo 'MemAvailable: 16000000 kB' && expect_jobs 7
+kernel_says proc/self/cgroup '0::/user/job'
+kernel_says sys/fs/cgroup/user/job/memory.max max && expect_jobs 7
+kernel_says sys/fs/cgroup/user/job/memory.high $((14 * gb)) && expect_jobs 6
+kernel_says sys/fs/cgroup/user/memory.max $((12 * gb)) && expect_jobs 5
+kernel_says sys/fs/cgroup/user/memory.stat "anon $((3 * gb))" "file $((8 * gb))" && expect_jobs 4
+kernel_says proc/self/cgroup '0::/'
+kernel_says sys/fs/cgroup/memory.max $((gb / 2)) && expect_jobs 1
+kernel_says proc/self/cgroup '5:cpu:/' '4:memory:/docker/unseen'
+kernel_says sys/fs/cgroup/memory/memory.limit_in_bytes 9223372036854771712 && expect_jobs 7
+kernel_says sys/fs/cgroup/memory/memory.limit_in_bytes $((8 * gb)) && expect_jobs 3
+kernel_says sys/fs/cgroup/memory/memory.stat "total_rss $((2 * gb))" "total_cache $((5 * gb))" && expect_jobs 2
+rm "$work/bin/nproc"
 
 if ! command -v apt-get >/dev/null; then
   echo "skipped installations: this machine has no apt"
@@ -145,7 +180,7 @@ step 'Ubuntu 22.04 is told which versions it lacks, before any change'
 system ubuntu 22.04 debian
 archive "$ubuntu_22"
 expect_refused 'cmake 3.25 or newer, but apt offers 3.22.1' "$copy/cluster/up"
-[[ $(<"$work/as-root") == 'apt-get update -qq' ]] || fail "ran as root: $(<"$work/as-root")"
+[[ $(<"$work/as-root") == 'apt-get update' ]] || fail "ran as root: $(<"$work/as-root")"
 : >"$work/as-root"
 install g++=4:11.2.0-1ubuntu1
 expect_refused 'g++ 12 or newer, but apt offers 11.2.0' "$copy/tests/run"
