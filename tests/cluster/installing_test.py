@@ -165,6 +165,13 @@ class Installing(unittest.TestCase):
     def test_ctrl_c_while_dpkg_unpacks_needs_no_password_to_clean_up(self):
         self.interrupt("preinst")
 
+    def test_ctrl_c_before_dpkg_begins(self):
+        write(self.root / "etc/apt/apt.conf.d/pause", f'DPkg::Pre-Invoke {{ ": >{self.root}/paused; exec sleep 600"; }};\n')
+        terminal = self.paused_up("apt")
+        os.write(terminal.keyboard, b"\x03")
+        self.assertNotIn(BUILD_BEGAN, terminal.end())
+        self.assertEqual(self.traces(), set())
+
     def test_ctrl_c_while_dpkg_configures(self):
         self.interrupt("postinst")
 

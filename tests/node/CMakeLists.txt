@@ -20,11 +20,13 @@ fastpath_test(node_gateway gateway/shape_test.cc gateway/translation_test.cc gat
 fastpath_test_program(gateway_memory_tests 0 fastpath_gateway client_test_sim)
 fastpath_test(node_gateway_memory gateway/memory_test.cc)
 
+add_test(NAME node_console_sources COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/console/sources_test.py)
+set_tests_properties(node_console_sources PROPERTIES LABELS style TIMEOUT 60)
 add_test(NAME node_console
          COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/console/console_test.py Console)
 add_test(NAME node_console_work
          COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/console/console_test.py DailyWork)
-set_tests_properties(node_console node_console_work PROPERTIES TIMEOUT 600 LABELS "slow;rocksdb"
+set_tests_properties(node_console node_console_work PROPERTIES TIMEOUT 900 LABELS "slow;rocksdb"
                      ENVIRONMENT "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>")
 set_tests_properties(node_console node_console_work PROPERTIES COST 100) # Too long for the end of the run.
 

@@ -2,6 +2,7 @@
 
 import fcntl
 import filecmp
+import os
 import pathlib
 import shutil
 import subprocess
@@ -27,6 +28,12 @@ def install(source, folder):
         if link.resolve() != DRIVER:
             link.unlink(missing_ok=True)
             link.symlink_to(DRIVER)
+
+
+def install_for_browser(source, folder):
+    """Also provides person.js. It is replaced in one step, because another suite may be reading it."""
+    install(source, folder)
+    pathlib.Path(shutil.copy(pathlib.Path(__file__).with_name("person.js"), folder / f"person.{os.getpid()}")).replace(folder / "person.js")
 
 
 def _install(source, folder):

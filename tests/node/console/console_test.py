@@ -58,7 +58,7 @@ class WithNodes(unittest.TestCase):
 class DailyWork(WithNodes):
     @npm.needs_chromium
     def test_tables_items_statements_and_pairs(self):
-        npm.install(HERE, PACKAGES)
+        npm.install_for_browser(HERE, PACKAGES)
         shutil.copytree(HERE / "work", PACKAGES / "work", dirs_exist_ok=True)
         key = self.admin_key()
         node = self.start("1", "--groups=2", "--admin-key-file", key, "--require-keys", "--backup-folder", self.folder / "backups")
@@ -91,7 +91,7 @@ class DailyWork(WithNodes):
 class Console(WithNodes):
     @npm.needs_chromium
     def test_the_page(self):
-        npm.install(HERE, PACKAGES)
+        npm.install_for_browser(HERE, PACKAGES)
         for file in (HERE / "page.test.js", ROOT / "node/gateway/console/page/sha256.js"):
             shutil.copy(file, PACKAGES)
         key = self.admin_key()
@@ -111,7 +111,7 @@ class Console(WithNodes):
 
     @npm.needs_chromium
     def test_the_page_of_regions(self):
-        npm.install(HERE, PACKAGES)
+        npm.install_for_browser(HERE, PACKAGES)
         shutil.copy(HERE / "regions.test.js", PACKAGES)
         east, west = regions = self.enterContext(Regions(BIN, self.folder, groups=1, settings="[gateway]\ninsecure_no_auth = true"))
         regions.create("posts", "--partition-key", "id:S", "--counter", "likes")

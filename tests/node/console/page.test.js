@@ -7,6 +7,7 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { promisify } from "node:util";
 import { chromium } from "playwright-core";
+import { choose, type } from "./person.js";
 import { hex, hmac } from "./sha256.js";
 
 const { CHROMIUM, CONSOLE, FASTPATH_BIN, FASTPATH_KEY_FILE, FASTPATH_PICTURES, PIDS } = process.env;
@@ -28,11 +29,11 @@ const column = (number) => page.locator(`td:nth-child(${number})`).allTextConten
 const picture = (name) => FASTPATH_PICTURES && page.screenshot({ path: `${FASTPATH_PICTURES}/${name}.png`, fullPage: true });
 
 async function signIn(line) {
-  await page.getByLabel("Access key ID").fill(line);
+  await type(page.getByLabel("Access key ID"), line.trim());
   await press("Sign in");
 }
 
-function fill() {
+function makeTables() {
   fastpath("cluster wait --nodes 3");
   fastpath("table create orders --partition-key customer:S --sort-key number:N --global-index by_stage=stage:S,total:N");
   fastpath("table create sessions --partition-key id:S");
@@ -84,7 +85,7 @@ const steps = {
     await follow("Tables");
     await sees("tr", /^ordersactivecustomer, numberby_stage.60[\d.]+ KiB$/);
     await picture("tables");
-    await page.getByLabel("Find a table").fill("ORD");
+    await type(page.getByLabel("Find a table"), "ORD");
     await page.keyboard.press("Enter");
     await sees("footer", "1 table.");
   },
@@ -128,20 +129,20 @@ const steps = {
     assert.deepEqual(numbers.sort(), lines(60, (i) => 1000 + i).split("\n"));
   },
   async "items are found by key"() {
-    await page.getByLabel("Partition key").fill("edsger");
-    await page.getByLabel("Sort key").fill("many");
+    await type(page.getByLabel("Partition key"), "edsger");
+    await type(page.getByLabel("Sort key"), "many");
     await press("Find");
     await sees("#problem", /num/i);
-    await page.getByLabel("Sort key").fill("1045");
-    await page.getByLabel("Comparison").selectOption("≥");
-    await page.getByLabel("Order", { exact: true }).selectOption("Descending");
+    await type(page.getByLabel("Sort key"), "1045");
+    await choose(page.getByLabel("Comparison"), "≥");
+    await choose(page.getByLabel("Order", { exact: true }), "Descending");
     await press("Find");
     await sees("footer", "3 items");
     assert.deepEqual(await column(2), ["1057", "1051", "1045"]);
   },
   async "and by index"() {
-    await page.getByLabel("Index").selectOption("by_stage");
-    await page.getByLabel("Partition key: stage").fill("open");
+    await choose(page.getByLabel("Index"), "by_stage");
+    await type(page.getByLabel("Partition key: stage"), "open");
     await press("Find");
     await sees("footer", "6 items");
     assert.deepEqual(await column(2), ["19.5", "29.5", "39.5", "49.5", "59.5", "69.5"]);
@@ -236,7 +237,7 @@ test("the page's HMAC is Node's, at every length around a block", () => {
 });
 
 test("the console", async () => {
-  const key = fill();
+  const key = makeTables();
   // The browser reaches nothing but the node.
   const browser = await chromium.launch({ executablePath: CHROMIUM,
     args: ["--no-proxy-server", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "--disable-gpu"] });

@@ -99,27 +99,30 @@ async function change(name, method, path, body) {
 const create = action((title) => change("add", "POST", "proposals", { title }));
 const rename = action((title) => change("rename", "PATCH", `proposals/${proposal.id}`, { title, version: proposal.version }));
 
-$("create").onsubmit = (event) => {
+/** @param {string} id @param {() => Promise<void>} work */
+const whenClicked = (id, work) => $(id).addEventListener("click", action(work));
+
+$("create").addEventListener("submit", (event) => {
   event.preventDefault();
   create($("new-title").value);
   event.target.reset();
-};
-$("draft").oninput = edited;
-$("title").onchange = () => rename($("title").value);
-$("publish").onclick = action(() => change("publish", "POST", `proposals/${proposal.id}/publish`, { version: proposal.version }));
-$("snapshot").onclick = action(() => change("snapshot", "POST", `proposals/${proposal.id}/snapshots`, {}));
-$("fetch").onclick = action(() => open(proposal.id));
-$("report").onclick = action(report);
-$("delete").onclick = action(async () => {
+});
+$("draft").addEventListener("input", edited);
+$("title").addEventListener("change", () => rename($("title").value));
+whenClicked("publish", () => change("publish", "POST", `proposals/${proposal.id}/publish`, { version: proposal.version }));
+whenClicked("snapshot", () => change("snapshot", "POST", `proposals/${proposal.id}/snapshots`, {}));
+whenClicked("fetch", () => open(proposal.id));
+whenClicked("report", report);
+whenClicked("delete", async () => {
   if (confirm(`Delete "${proposal.title}"?`)) await change("delete", "DELETE", `proposals/${proposal.id}`, { version: proposal.version });
 });
-$("repeat").onclick = action(async () => {
+whenClicked("repeat", async () => {
   const { replayed } = await call({ ...lastAction, old: true });
   await refresh(proposal?.id);
   if (replayed) notify("The service knew the key. It returned its first answer, and changed nothing.");
 });
 // One request after another would stay below the limit over a slow link, or in a busy browser.
-$("flood").onclick = action(async () => {
+whenClicked("flood", async () => {
   const ping = () => send({ name: "ping", method: "POST", path: "ping", body: {} });
   let passed = 0;
   let refused;

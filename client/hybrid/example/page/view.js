@@ -9,6 +9,12 @@ function element(tag, properties, ...children) {
   return made;
 }
 const span = (className, text) => element("span", { className }, text);
+/** @param {() => void} click @param {object} properties @param {...(Node|string)} children */
+function button(click, properties, ...children) {
+  const made = element("button", properties, ...children);
+  made.addEventListener("click", click);
+  return made;
+}
 const row = (...cells) => element("tr", {}, ...cells.map((cell) => element("td", {}, cell)));
 const badge = (store) => span(`store ${store}`, store);
 const time = (ms) => new Date(Number(ms)).toLocaleTimeString();
@@ -20,7 +26,7 @@ export function notify(text) {
 
 export function showList(proposals, openId, open) {
   $("proposals").replaceChildren(...proposals.map(({ id, title, state, editor }) => element("li", {},
-    element("button", { ariaCurrent: id === openId, onclick: () => open(id) }, title, span("hint", `${state}, ${editor}`)))));
+    button(() => open(id), { ariaCurrent: id === openId }, title, span("hint", `${state}, ${editor}`)))));
 }
 
 // Leaves the draft alone: the user may be typing.
@@ -35,7 +41,7 @@ export function showProposal(proposal) {
 
 export function showSnapshots(snapshots, restore) {
   $("snapshots").replaceChildren(...snapshots.map(({ at_ms, by, text }) => element("li", {},
-    span("hint", `${time(at_ms)}, ${by}`), span("text", text), element("button", { onclick: () => restore(text) }, "Restore"))));
+    span("hint", `${time(at_ms)}, ${by}`), span("text", text), button(() => restore(text), {}, "Restore"))));
 }
 
 export function showAudit({ rows, store }) {

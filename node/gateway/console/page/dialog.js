@@ -1,5 +1,5 @@
 // Dialogs, and forms whose actions run one at a time.
-import { button, el } from "./dom.js";
+import { button, el, listen, markFocus } from "./dom.js";
 import { textField } from "./fields.js";
 
 // Returns a function that runs an action unless another still runs. Its failure appears in `problem`.
@@ -20,15 +20,24 @@ export const oneAtATime = (visit, form, problem) => async (action) => {
 
 export const problemBox = () => el("div.problem", { role: "alert" });
 
+// A browser ignores the second refusal of a dialog's "cancel", so the key itself is held back.
+listen(window, {
+  keydown(event) {
+    if (event.key === "Escape" && [...document.querySelectorAll("dialog")].at(-1)?.stays()) event.preventDefault();
+  },
+});
+
 // The caller fills `form`. Escape does not close the dialog while an action runs, or while `keep` returns true.
 export function openDialog(visit, title, fill, keep = () => false) {
   const [form, problem] = [el("form"), problemBox()];
-  const oncancel = (event) => (form.ariaBusy || keep()) && event.preventDefault();
-  const dialog = el("dialog", { ariaLabel: title, oncancel, onclose: () => dialog.remove() }, form);
+  const dialog = el("dialog", { ariaLabel: title, stays: () => Boolean(form.ariaBusy) || keep() }, form);
+  const refocus = markFocus(document.querySelector("main"));
   const close = () => {
     dialog.close();
     dialog.remove();
+    refocus();
   };
+  listen(dialog, { close, cancel: (event) => dialog.stays() && event.preventDefault() });
   fill({ form, problem, close, run: oneAtATime(visit, form, problem) });
   document.body.append(dialog);
   dialog.showModal();
@@ -38,7 +47,7 @@ export function openDialog(visit, title, fill, keep = () => false) {
 export function ask(visit, { title, action = "Save", danger = false, wide = false }, parts, work) {
   openDialog(visit, title, ({ form, problem, close, run }) => {
     form.classList.toggle("wide", wide);
-    form.onsubmit = () => run(() => work().then(close));
+    listen(form, { submit: () => run(() => work().then(close)) });
     form.append(el("div.heading", el("h2", title)), el("div.fields", parts), problem,
       el("footer.end", button("Cancel", close), el(`button.${danger ? "danger" : "primary"}`, action)));
   });

@@ -14,10 +14,38 @@ export function el(name, ...parts) {
   return element;
 }
 
+// `handlers` has a function for each type of event. A handler that is set as a property would cancel its event by returning
+// false, so the page has none.
+/** @template {EventTarget} T @param {T} target @param {Record<string, (event: any) => unknown>} handlers @returns {T} */
+export function listen(target, handlers) {
+  for (const [type, handler] of Object.entries(handlers)) target.addEventListener(type, handler);
+  return target;
+}
+
+// Call it before the content of `part` is replaced. The returned function gives the keyboard's focus to the successor of the
+// control that had it, unless the user has gone elsewhere.
+/** @param {Element} part @returns {() => void} */
+export function markFocus(part) {
+  const controls = () => [...part.querySelectorAll("a, button, input, select, textarea")];
+  const nameOf = (control) => control.ariaLabel ?? (control.labels?.[0] ?? control).textContent;
+  const [focused, before] = [document.activeElement, controls()];
+  if (!before.includes(focused)) return () => {};
+  const name = nameOf(focused);
+  const namesakes = (all) => all.filter((control) => control.tagName === focused.tagName && nameOf(control) === name);
+  const place = namesakes(before).indexOf(focused);
+  return () => {
+    const now = controls();
+    const successor = namesakes(now)[place] ?? (now.length === before.length && now[before.indexOf(focused)]);
+    if (!successor || document.activeElement !== document.body) return;
+    successor.focus({ preventScroll: true });
+    if (successor.selectionStart === 0) successor.setSelectionRange(focused.selectionStart, focused.selectionEnd);
+  };
+}
+
 export const link = (page, parameters, ...parts) => el("a", { href: `#${page}?${new URLSearchParams(parameters)}` }, ...parts);
 export const badge = (tone, text) => el(`span.badge.${tone}`, text);
 export const quiet = (text) => el("span.quiet", text);
-export const button = (text, onclick, classes = "") => el(`button${classes}`, { type: "button", onclick }, text);
+export const button = (text, click, classes = "") => listen(el(`button${classes}`, { type: "button" }, text), { click });
 export const empty = (text) => el("p.empty", text);
 export const card = (title, aside, ...parts) =>
   el("section.card", { ariaLabel: title }, el("div.heading", el("h2", title), aside), ...parts);

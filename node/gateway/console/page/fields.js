@@ -1,5 +1,5 @@
 // The fields of forms. Each is an element with a method `read`; most also have their control in `input`.
-import { button, el } from "./dom.js";
+import { button, el, listen } from "./dom.js";
 import { quoted, visible } from "./format.js";
 
 // A field of one line cannot hold a line break. So it takes a JSON string with an escape, as in "a\nb", for its value.
@@ -45,7 +45,7 @@ export function showWhile(field, holds, part) {
     part.hidden = !holds(field.read());
     for (const input of part.querySelectorAll("input")) input.disabled = part.hidden;
   };
-  field.input.addEventListener("change", follow);
+  listen(field.input, { change: follow });
   follow();
   return part;
 }
@@ -55,7 +55,10 @@ export function fieldList(noun, make, values = [], limit = 20) {
   const entries = el("div.entries");
   const add = (value) => {
     const field = make(value);
-    const remove = el("button.remove", { type: "button", ariaLabel: `Remove ${noun}`, onclick: () => entry.remove() }, "✕");
+    const remove = Object.assign(button("✕", () => {
+      entry.remove();
+      more.focus();
+    }, ".remove"), { ariaLabel: `Remove ${noun}` });
     const entry = el("div.entry", { read: field.read }, field, remove);
     entries.append(entry);
     return entry;

@@ -1,14 +1,14 @@
 // The dialog that shows, adds, edits and deletes one item. `table` is { TableName, keyNames, changed }, and the last is
 // called after each change.
 import { ask, openDialog } from "./dialog.js";
-import { button, el, facts, quiet } from "./dom.js";
+import { button, el, facts, listen, quiet } from "./dom.js";
 import { check } from "./fields.js";
 import { brief, plain, typed, visible } from "./format.js";
 import { Conflict, addItem, attribute, changedNames, deleteItem, editItem, readItem } from "./item_changes.js";
 import { parseItem } from "./parse.js";
 
 const CHANGES_SHOWN = 8;
-const NOTATION = 'JSON, with sets as <<1, 2>> and binary values as b64"AP8=". Numbers keep every digit.';
+const NOTATION = 'JSON, with sets as <<1, 2>> and binary values as b64"AP8=". Numbers keep every digit. Ctrl+Enter saves.';
 const NEW_KEY = "The key has changed, so this adds a second item. The original stays until you delete it.";
 
 // The item as text, in either notation.
@@ -51,17 +51,17 @@ class Editor {
 
   open(title, item, warning) {
     this.text.show(item);
-    openDialog(this.visit, title, (dialog) => this.fill(dialog, title, warning), () => this.changes(item)?.length !== 0);
+    const isLastCopy = !this.original && Boolean(warning); // Of an item that was just deleted.
+    openDialog(this.visit, title, (dialog) => this.fill(dialog, title, warning), () => isLastCopy || this.changes(item)?.length !== 0);
   }
 
   fill(dialog, title, warning) {
     const { form, problem, close, run } = this.dialog = dialog;
     const { area, withTypes, convert } = this.text;
     form.className = "wide";
-    form.onsubmit = () => this.attempt(() => this.save());
-    area.oninput = () => this.relabel();
-    area.onkeydown = (event) => event.key === "Enter" && (event.ctrlKey || event.metaKey) && !event.repeat && form.requestSubmit();
-    withTypes.input.onchange = () => run(convert);
+    listen(form, { submit: () => this.attempt(() => this.save()) });
+    listen(area, { input: () => this.relabel() });
+    listen(withTypes.input, { change: () => run(convert) });
     problem.textContent = warning ?? "";
     form.append(el("div.heading", el("h2", title), withTypes), el("div.fields", area, this.hint), problem,
       el("footer", el("span", this.original && button("Delete", () => this.confirmDeletion(), ".bad")),

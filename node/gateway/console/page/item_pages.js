@@ -1,5 +1,5 @@
 // Found items as a grid, page by page.
-import { button, el, quiet, table } from "./dom.js";
+import { button, el, markFocus, quiet, table } from "./dom.js";
 import { NONE, brief, count, plural, visible } from "./format.js";
 import { attribute } from "./item_changes.js";
 
@@ -42,11 +42,13 @@ export function itemPages(visit, read, firstNames, open) {
     shown = starts;
     const [cells, hidden] = grid(items, firstNames, open, next ? "No items so far. Next searches on." : "No items.");
     const turner = (text, to, enabled) =>
-      el("button.repeats", { type: "button", disabled: !enabled, onclick: () => visit.attempt(() => turnTo(to)) }, text);
+      Object.assign(button(text, () => visit.attempt(() => turnTo(to)), ".repeats"), { disabled: !enabled });
+    const refocus = markFocus(results);
     results.replaceChildren(cells, el("footer",
       quiet([`Page ${starts.length + 1}: ${plural(items.length, "item")}`, examined > items.length ? ` of ${count(examined)} examined` : "",
         hidden > 0 ? `. Open an item for ${plural(hidden, "more attribute")}` : ""].join("")),
       el("div.row", turner("Previous", starts.slice(0, -1), starts.length > 0), turner("Next", [...starts, next], next))));
+    refocus();
   };
   return Object.assign(results, { load: () => turnTo(shown) });
 }

@@ -2,7 +2,7 @@
 import { connect, mustSignIn, session, signIn, signOut } from "./api.js";
 import { backups } from "./backups.js";
 import * as clusterPages from "./cluster.js";
-import { byId, el, empty, update } from "./dom.js";
+import { byId, el, empty, listen, markFocus, update } from "./dom.js";
 import { items } from "./items.js";
 import { pair } from "./pair.js";
 import { partiql } from "./partiql.js";
@@ -16,6 +16,7 @@ const DATA_PAGES = new Map(Object.entries({ tables, items, settings, pair, parti
 const view = byId("view");
 const form = byId("sign-in");
 let visits = 0;
+let shownPage;
 let noticeTimer;
 
 function complain(text) {
@@ -86,6 +87,8 @@ function show() {
   byId("account").hidden = !session();
   byId("key-id").textContent = session()?.id;
   for (const dialog of document.querySelectorAll("dialog")) dialog.remove();
+  const refocus = page === shownPage ? markFocus(view) : () => {};
+  shownPage = page;
   tell("");
   view.replaceChildren();
   complain("");
@@ -93,19 +96,29 @@ function show() {
   if (!DATA_PAGES.has(page)) return watch(clusterPages[page], visit);
   visit.attempt(async () => {
     const content = await DATA_PAGES.get(page)(parameters, visit);
-    if (visit.current()) view.replaceChildren(content);
+    if (!visit.current()) return;
+    view.replaceChildren(content);
+    refocus();
   });
 }
 
-form.key.oninput = () => {
-  const [id, secret, token = ""] = form.key.value.trim().split(/\s+/);
-  if (secret) [form.key.value, form.secret.value, form.token.value] = [id, secret, token];
-};
-form.onsubmit = () => {
-  signIn(form.key.value.trim(), form.secret.value.trim(), form.token.value.trim());
-  form.secret.value = form.token.value = "";
-  show();
-};
+// A key's whole line may be pasted or typed into the first field.
+listen(form.key, {
+  input() {
+    const [id, secret, token = ""] = form.key.value.trim().split(/\s+/);
+    if (!secret) return;
+    [form.key.value, form.secret.value, form.token.value] = [id, secret, token];
+    form.secret.focus();
+  },
+});
+listen(form, {
+  submit() {
+    const [secret, token = form.token.value.trim()] = form.secret.value.trim().split(/\s+/);
+    signIn(form.key.value.trim(), secret, token);
+    form.secret.value = form.token.value = "";
+    show();
+  },
+});
 addEventListener("submit", (event) => event.preventDefault());
 // The second click of a double click may come after the first has been answered, or land on a new dialog's button.
 addEventListener("click", (event) => {
@@ -114,9 +127,13 @@ addEventListener("click", (event) => {
   event.stopPropagation();
 }, true);
 addEventListener("keydown", (event) => {
-  if (event.repeat && event.key === "Enter" && !event.target.matches("textarea")) event.preventDefault();
+  if (event.key !== "Enter") return;
+  const inText = event.target.matches("textarea");
+  const submits = inText && (event.ctrlKey || event.metaKey);
+  if (submits || (event.repeat && !inText)) event.preventDefault(); // A held key acts once.
+  if (submits && !event.repeat) event.target.form.requestSubmit();
 }, true);
-byId("sign-out").onclick = () => leave("");
+listen(byId("sign-out"), { click: () => leave("") });
 byId("unencrypted").hidden = isSecureContext;
 addEventListener("hashchange", show);
 connect().then(show, (error) => complain(error.message));

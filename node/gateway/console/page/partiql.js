@@ -1,7 +1,7 @@
 // Runs one statement of PartiQL. The statement is never in the page's address, so no link can run one.
 import { call } from "./api.js";
 import { ask, oneAtATime, openDialog, problemBox } from "./dialog.js";
-import { button, card, el, empty, quiet } from "./dom.js";
+import { button, card, el, empty, listen, quiet } from "./dom.js";
 import { row } from "./fields.js";
 import { plain } from "./format.js";
 import { grid, itemPages } from "./item_pages.js";
@@ -59,16 +59,16 @@ export async function partiql({ table }, visit) {
     results.append(await (reads ? selected : written)(visit, request));
     if (!reads) lastWrite = JSON.stringify(request);
   };
-  form.onsubmit = () => run(async () => {
+  const submit = () => run(async () => {
     const request = { Statement: statement.value, Parameters: parametersOf(parameters.value) };
     if (JSON.stringify(request) !== lastWrite) return execute(request);
     return ask(visit, { title: "Run it again?", action: "Run again" }, [el("p", "This statement has just been executed.")], async () => {
       run(() => execute(request));
     });
   });
-  form.oninput = () =>
+  const input = () =>
     sessionStorage.setItem("statement", JSON.stringify({ table, statement: statement.value, parameters: parameters.value }));
-  statement.onkeydown = (event) => event.key === "Enter" && (event.ctrlKey || event.metaKey) && !event.repeat && form.requestSubmit();
+  listen(form, { submit, input });
   const content = card("PartiQL", quiet("SELECT, INSERT, UPDATE or DELETE. Ctrl+Enter runs it."), form, problem, results);
   return table ? tablePage(table, "partiql", content) : content;
 }

@@ -1,5 +1,5 @@
 // The form above a table's items: index, keys and filters.
-import { el } from "./dom.js";
+import { el, listen } from "./dom.js";
 import { choice, fieldList, row, showWhile, textField } from "./fields.js";
 import { visible } from "./format.js";
 import { TYPE_NAMES, indexesOf, keysOf } from "./schema.js";
@@ -44,6 +44,7 @@ export function searchForm(described, search, go) {
   const find = (more) => go("items", {
     table: search.table, index: index.read(), ...more, filters: filters.read().length > 0 && JSON.stringify(filters.read()),
   });
-  index.input.onchange = () => find({});
-  return el("form.fields", { onsubmit: () => find(readAll(keys)) }, row(index, Object.values(keys), el("button.primary", "Find")), filters);
+  listen(index.input, { change: () => find({}) });
+  const form = el("form.fields", row(index, Object.values(keys), el("button.primary", "Find")), filters);
+  return listen(form, { submit: () => find(readAll(keys)) });
 }

@@ -3,7 +3,7 @@ import { call } from "./api.js";
 import { windowOf } from "./backups.js";
 import { capacityRow } from "./capacity.js";
 import { ask, askByName } from "./dialog.js";
-import { badge, button, card, el, facts, table } from "./dom.js";
+import { badge, button, card, el, facts, markFocus, table } from "./dom.js";
 import { confirmEmptying } from "./empty_table.js";
 import { row, textField } from "./fields.js";
 import { NONE, bytes, plural, utc, visible } from "./format.js";
@@ -86,7 +86,9 @@ export async function settings({ table: name }, visit) {
     const number = ++loads;
     const read = await readSettings(name);
     if (number !== loads) return;
+    const refocus = markFocus(content);
     content.replaceChildren(...cards({ ...read, visit, load, change: changeOf(read.described) }));
+    refocus();
     if (!isSettled(read)) setTimeout(() => visit.current() && number === loads && load().catch(visit.fail), SETTLING_MS);
   }
   await load();

@@ -1,7 +1,7 @@
 // The list of tables. Every group measures a table that is described, so only one page of them is.
 import { call } from "./api.js";
 import { createTable } from "./create_table.js";
-import { badge, button, card, el, link, quiet, table } from "./dom.js";
+import { badge, button, card, el, link, listen, quiet, table } from "./dom.js";
 import { NONE, bytes, count, plural, visible } from "./format.js";
 import { indexesOf } from "./schema.js";
 
@@ -45,7 +45,7 @@ export async function tables({ name = "", from = 0 }, visit) {
   const end = Number(from) + PAGE_TABLES;
   const rows = await Promise.all(names.slice(from, end).map(describe));
   const search = el("input", { type: "search", placeholder: "Find a table", ariaLabel: "Find a table", value: name });
-  return card("Tables", [el("form", { onsubmit: () => visit.go("tables", { name: search.value }) }, search),
+  return card("Tables", [listen(el("form", search), { submit: () => visit.go("tables", { name: search.value }) }),
     button("Create table", () => createTable(visit), ".primary")],
     table(COLUMNS, rows, name ? "No table has such a name." : "There are no tables yet."),
     el("footer", quiet(`${plural(names.length, "table")}. Large ones are estimated.`),

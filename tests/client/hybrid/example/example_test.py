@@ -23,7 +23,7 @@ SAVES = effort.amount(15, 50)  # The recipes read each one back.
 
 
 def setUpModule():
-    npm.install(HERE, PACKAGES)
+    npm.install_for_browser(HERE, PACKAGES)
 
 
 def run_with_sdk(program, test, **variables):

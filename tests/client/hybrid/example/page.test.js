@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { chromium } from "playwright-core";
+import { choose, type } from "./person.js";
 
 const TITLE = "Solar panels for the warehouse";
 const FIRST = "The warehouse has 900 m² of flat roof. Panels would cover a third of our power.";
@@ -16,19 +17,19 @@ const DISABLED_FEATURES = ["AcceptCHFrame", "AutoDeElevate", "AvoidUnnecessaryBe
 const sees = (page, place, text) => page.locator(place).filter({ hasText: text }).first().waitFor();
 const click = (page, name) => page.getByRole("button", { name, exact: true }).first().click();
 
-async function type(page, text) {
-  await page.fill("#draft", text);
+async function save(page, text) {
+  await type(page.locator("#draft"), text);
   await sees(page, "#saved", /^Saved$/);
 }
 
 async function rename(page, title) {
-  await page.fill("#title", title);
-  await page.press("#title", "Enter");
+  await type(page.locator("#title"), title);
+  await page.keyboard.press("Enter");
 }
 
 const steps = {
   async "adding twice with one key adds once"(page) {
-    await page.fill("#new-title", TITLE);
+    await type(page.locator("#new-title"), TITLE);
     await click(page, "Add");
     await sees(page, "#audit", TITLE);
     await click(page, "Send the last action again");
@@ -36,22 +37,33 @@ const steps = {
     assert.equal(await page.locator("#proposals li", { hasText: TITLE }).count(), 1);
   },
   async "an autosave survives a reload"(page) {
-    await type(page, "typed");
+    await save(page, "typed");
+    await page.reload();
+    await sees(page, "#audit", TITLE);
+    assert.equal(await page.inputValue("#draft"), "typed");
+  },
+  async "undo is saved too"(page) {
+    await page.click("#draft");
+    await page.keyboard.type("\nand more");
+    await sees(page, "#saved", /^Saved$/);
+    assert.equal(await page.inputValue("#draft"), "typed\nand more");
+    for (let presses = 0; presses < 9; presses++) await page.keyboard.press("Control+z");
+    await sees(page, "#saved", /^Saved$/);
     await page.reload();
     await sees(page, "#audit", TITLE);
     assert.equal(await page.inputValue("#draft"), "typed");
   },
   async "publish takes what was just typed"(page) {
-    await page.fill("#draft", FIRST);
+    await type(page.locator("#draft"), FIRST);
     await click(page, "Publish");
     await sees(page, "#published", FIRST);
     await sees(page, "#audit tr", `adapublished${TITLE}`);
   },
   async "a snapshot restores its text"(page) {
-    await type(page, SECOND);
+    await save(page, SECOND);
     await click(page, "Take snapshot");
     await sees(page, "#snapshots", "Two offers");
-    await type(page, "a mistake");
+    await save(page, "a mistake");
     await click(page, "Restore");
     await sees(page, "#saved", /^Saved$/);
     assert.equal(await page.inputValue("#draft"), SECOND);
@@ -69,7 +81,7 @@ const steps = {
   },
   async "an editor with an old version is told so, and markup stays text"(page, visit) {
     const other = await visit(page.url());
-    await other.selectOption("#user", "grace");
+    await choose(other.locator("#user"), "grace");
     await rename(other, MARKUP);
     await sees(other, "#audit tr", `gracerenamed${MARKUP}`);
     await click(page, "Publish");
@@ -80,7 +92,7 @@ const steps = {
   },
   async "typing goes on without a network"(page) {
     await page.context().setOffline(true);
-    await page.fill("#draft", "offline");
+    await type(page.locator("#draft"), "offline");
     await sees(page, "#calls", "no answer");
     assert.equal(await page.textContent("#saved"), "Not saved yet");
     await page.context().setOffline(false);

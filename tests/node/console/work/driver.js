@@ -1,6 +1,7 @@
 // Drives the browser for the steps of this folder. They judge the data by the command line, never by the page.
 import { execFileSync } from "node:child_process";
 import { chromium } from "playwright-core";
+import { type } from "../person.js";
 
 const { CHROMIUM, CONSOLE, FASTPATH_BIN, FASTPATH_PICTURES } = process.env;
 export const MARKUP = "<img src=x onerror=alert(1)>\"'&amp;#?</td>é";
@@ -30,20 +31,22 @@ export const column = (number) => page.locator(`td:nth-child(${number})`).allTex
 
 const shown = () => page.locator("#view > *, #problem:visible").first().waitFor();
 
-export async function visit(name, parameters = {}) {
-  await page.evaluate((hash) => {
-    history.pushState(null, "", hash);
-    dispatchEvent(new HashChangeEvent("hashchange"));
-  }, `#${name}?${new URLSearchParams(parameters)}`);
-  await shown();
-}
-
 export const reload = () => page.reload().then(shown);
+
+// Enters the page's address.
+export async function visit(name, parameters = {}) {
+  const address = `http://${CONSOLE}/#${name}?${new URLSearchParams(parameters)}`;
+  if (address === page.url()) return reload();
+  const change = await page.evaluateHandle(() => ({ seen: new Promise((done) => addEventListener("hashchange", () => done())) }));
+  await page.goto(address);
+  await change.evaluate(({ seen }) => seen);
+  return shown();
+}
 
 export async function signIn(line) {
   if (await page.isVisible("#sign-out")) await page.click("#sign-out");
   else await page.goto(`http://${CONSOLE}/#tables`);
-  await page.getByLabel("Access key ID").fill(line);
+  await type(page.getByLabel("Access key ID"), line.trim());
   await press("Sign in");
 }
 

@@ -1,5 +1,6 @@
 // Adding, editing and deleting items, while others change them and answers get lost.
 import assert from "node:assert/strict";
+import { type } from "../person.js";
 import { DIGITS, MARKUP, closed, control, fastpath, field, intercept, justBefore, loseAnswer, page, picture, press, put, refused, sees,
   stored, visit } from "./driver.js";
 
@@ -18,12 +19,8 @@ const thing = (id, numbers) =>
   ({ id: { S: id }, ...Object.fromEntries(Object.entries(numbers).map(([name, n]) => [name, { N: `${n}` }])) });
 const many = (length, number) => Object.fromEntries(Array.from({ length }, (_, i) => [`${"long name ".repeat(5)}${i}`, number]));
 const text = () => field("Attributes").inputValue();
-// Typing a long text into the browser is slow.
-const type = (value) => field("Attributes").evaluate((area, typed) => {
-  area.value = typed;
-  area.dispatchEvent(new Event("input"));
-}, value);
-const edit = async (from, to) => type((await text()).replace(from, to));
+const write = (value) => type(field("Attributes"), value);
+const edit = async (from, to) => write((await text()).replace(from, to));
 
 async function open(item) {
   put("things", item);
@@ -50,7 +47,7 @@ export const itemSteps = {
     fastpath("table delete remade");
     fastpath("table create remade --partition-key k:S");
     put("remade", { k: { S: "a" }, v: { N: "1" } });
-    await type('{"k": "a"}');
+    await write('{"k": "a"}');
     await press("Add");
     await refused("Another table has this name");
     assert.deepEqual(stored("remade"), [{ k: { S: "a" }, v: { N: "1" } }]);
@@ -65,15 +62,15 @@ export const itemSteps = {
     for (const [wrong, message] of [['{"id": "a",\n "n": 1,}', "Line 2, column 9"], ['{"id": "a", "id": "b"}', "appears twice"],
       ['{"id": "a", "s": <<1, "1">>}', "a set needs"], ['{"id": "a", "s": "\\ud800"}', "surrogate"],
       ['{"id": "a", "\\udc00": 1}', "surrogate"], [`{"id": "a", "n": ${DIGITS}1}`, /38/], ['{"n": 1}', /key/]]) {
-      await type(wrong);
+      await write(wrong);
       await press("Add");
       await refused(message);
     }
-    await field("Attributes").fill(`{"id": "a", "n": ${DIGITS}}`);
+    await type(field("Attributes"), `{"id": "a", "n": ${DIGITS}}`);
     await control("Add").dblclick();
     await sees("td", DIGITS);
     await press("Add item");
-    await type('{"id": "a"}');
+    await write('{"id": "a"}');
     await press("Add");
     await refused("exists already");
     assert.deepEqual(stored("things"), [thing("a", { n: DIGITS })]);
@@ -106,15 +103,15 @@ export const itemSteps = {
   },
   async "attributes of any name are removed, added and tested"() {
     await open(ODD);
-    await type('{"id": "odd"}');
+    await write('{"id": "odd"}');
     await save();
     assert.deepEqual(find("odd"), { id: ODD.id });
     await open({ id: ODD.id });
     await field("DynamoDB JSON").check();
-    await type('{"id": {"S": "odd"}, "lost": null}');
+    await write('{"id": {"S": "odd"}, "lost": null}');
     await press("Save");
     await refused("not DynamoDB JSON");
-    await type(JSON.stringify(ODD));
+    await write(JSON.stringify(ODD));
     await save();
     assert.deepEqual(find("odd"), ODD);
     await open(ODD);
@@ -153,7 +150,7 @@ export const itemSteps = {
   },
   async "an edit revives no deleted item"() {
     await open(thing("d", {}));
-    await type('{"id": "d", "n": 1}');
+    await write('{"id": "d", "n": 1}');
     await justBefore("UpdateItem", () => fastpath('item delete things --key "d"'));
     await press("Save");
     await refused("deleted this item");
@@ -179,6 +176,7 @@ export const itemSteps = {
     await justBefore("DeleteItem", () => put("things", thing("e", { n: 1, late: 5 })));
     await erase();
     await refused("Somebody added late");
+    await page.keyboard.press("Escape"); // The dialog has the only copy.
     await save("Add");
     assert.deepEqual(find("e"), thing("e", { n: 1, late: 5 }));
   },
@@ -189,7 +187,7 @@ export const itemSteps = {
     await refused("can safely change 149 attributes");
     await erase();
     await refused("was not deleted");
-    await type(JSON.stringify({ id: "wide", ...many(400, 1), ...many(149, 2) }));
+    await write(JSON.stringify({ id: "wide", ...many(400, 1), ...many(149, 2) }));
     await save();
     assert.deepEqual(find("wide"), thing("wide", { ...many(400, 1), ...many(149, 2) }));
     await open(thing("wide", many(149, 1)));

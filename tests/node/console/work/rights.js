@@ -1,5 +1,6 @@
 // Keys with few rights get the API's own refusals.
 import assert from "node:assert/strict";
+import { type } from "../person.js";
 import { closed, fastpath, field, page, picture, press, refused, sees, signIn, stored, visit } from "./driver.js";
 
 const DENIED = /the access key may (not|write only)/;
@@ -10,12 +11,12 @@ export const rightsSteps = {
     await signIn(fastpath("key create reader --read things"));
     await visit("partiql");
     assert.equal(await field("Statement").inputValue(), ""); // The draft of the previous key is gone.
-    await field("Statement").fill("DELETE FROM things WHERE id = 'a'");
+    await type(field("Statement"), "DELETE FROM things WHERE id = 'a'");
     await press("Run");
     await refused(DENIED);
     await visit("items", { table: "things", key: "a" });
     await press("a");
-    await field("Attributes").fill('{"id": "a"}');
+    await type(field("Attributes"), '{"id": "a"}');
     await press("Save");
     await refused(DENIED);
     await picture("refused");
@@ -28,8 +29,8 @@ export const rightsSteps = {
     await refused(DENIED);
     await visit("tables");
     await press("Create table");
-    await field("Table name").fill("mine");
-    await field("Partition key").fill("id");
+    await type(field("Table name"), "mine");
+    await type(field("Partition key"), "id");
     await press("Create");
     await refused(DENIED);
     await visit("pair", { table: "things" });
@@ -45,10 +46,10 @@ export const rightsSteps = {
       assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), 375, name);
     }
     await press("a");
-    await field("Attributes").fill('{"id": "b"}');
+    await type(field("Attributes"), '{"id": "b"}');
     await press("Save as new item");
     await refused(DENIED);
-    await field("Attributes").fill('{"id": "a"}');
+    await type(field("Attributes"), '{"id": "a"}');
     await press("Save");
     await closed();
     assert.deepEqual(stored("things").filter(({ id }) => id.S === "a" || id.S === "b"), [{ id: { S: "a" } }]);

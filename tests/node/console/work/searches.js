@@ -1,5 +1,6 @@
 // Filters, indexes and PartiQL.
 import assert from "node:assert/strict";
+import { choose, type } from "../person.js";
 import { DIGITS, MARKUP, closed, column, control, field, loseAnswer, page, picture, press, put, refused, reload, sees,
   stored, visit } from "./driver.js";
 
@@ -9,12 +10,12 @@ const order = (i) => ({ customer: { S: ["ada", "grace", "edsger"][i % 3] }, numb
 const numbers = (length, passes = () => true) => Array.from({ length }, (_, i) => i).filter(passes).map((i) => `${1000 + i}`);
 const counter = () => stored("things").find((item) => item.id.S === "counter").n.N;
 
-async function addFilter(name, test, type, value) {
+async function addFilter(name, test, kind, value) {
   await press("+ Add filter");
-  await field("Filter attribute").last().fill(name);
-  await field("Test").last().selectOption(test);
-  if (type) await field("Type").last().selectOption(type);
-  if (type) await field("Value").last().fill(value);
+  await type(field("Filter attribute").last(), name);
+  await choose(field("Test").last(), test);
+  if (kind) await choose(field("Type").last(), kind);
+  if (kind) await type(field("Value").last(), value);
 }
 
 async function allPages(number) {
@@ -28,8 +29,8 @@ async function allPages(number) {
 }
 
 async function run(statement, parameters = "") {
-  await field("Statement").fill(statement);
-  await field("Parameters, one for each ?").fill(parameters);
+  await type(field("Statement"), statement);
+  await type(field("Parameters, one for each ?"), parameters);
   await press("Run");
 }
 
@@ -44,10 +45,10 @@ export const searchSteps = {
     assert.deepEqual((await allPages(2))[1], numbers(200, (i) => i % 4 === 0));
   },
   async "a query takes a range and filters, which its address keeps"() {
-    await field("Partition key: customer").fill("ada");
-    await field("Comparison").selectOption("between");
-    await field("Sort key: number").fill("1010");
-    await field("and").first().fill("1100");
+    await type(field("Partition key: customer"), "ada");
+    await choose(field("Comparison"), "between");
+    await type(field("Sort key: number"), "1010");
+    await type(field("and").first(), "1100");
     await addFilter("total", ">", "number", "50");
     await addFilter("refund", "is missing");
     await press("Find");
@@ -79,7 +80,7 @@ export const searchSteps = {
     const text = await field("Attributes").inputValue();
     assert.match(text, /lamp-1/);
     await picture("editor");
-    await field("Attributes").fill(text.replace("open", "lost"));
+    await type(field("Attributes"), text.replace("open", "lost"));
     await press("Save");
     await sees("footer", "3 items");
     assert.deepEqual(stored("orders").find((item) => item.number.N === "1050"), { ...order(50), stage: { S: "lost" } });
@@ -101,8 +102,8 @@ export const searchSteps = {
     await visit("partiql");
     await run("INSERT INTO things VALUE {'id': 'counter', 'n': 0, 'text': ?}", JSON.stringify([MARKUP]));
     await sees("#view", "was executed");
-    await field("Statement").fill(increment);
-    await field("Parameters, one for each ?").fill("");
+    await type(field("Statement"), increment);
+    await type(field("Parameters, one for each ?"), "");
     await control("Run").dblclick();
     await sees("td", MARKUP);
     assert.equal(await page.locator("dialog").count(), 0);

@@ -1,5 +1,6 @@
 // Creating and deleting tables, and their settings. The table `orders` stays for the later steps.
 import assert from "node:assert/strict";
+import { choose, type } from "../person.js";
 import { MARKUP, closed, control, fastpath, field, intercept, page, picture, press, put, refused, sees, stored, visit } from "./driver.js";
 
 const described = (table) => fastpath(`table describe ${table}`);
@@ -13,31 +14,31 @@ async function save(action, shown) {
 }
 
 async function deleteByName(kind, name) {
-  await field(`Type the ${kind}'s name to confirm`).fill(name);
+  await type(field(`Type the ${kind}'s name to confirm`), name);
   await press(`Delete ${kind}`);
 }
 
 export const tableSteps = {
   async "a table is created with keys and indexes"() {
     await press("Create table");
-    await field("Table name").fill("no good");
-    await field("Partition key").fill("customer");
-    await field("Sort key").fill("number");
-    await field("Sort key's type").selectOption("number");
+    await type(field("Table name"), "no good");
+    await type(field("Partition key"), "customer");
+    await type(field("Sort key"), "number");
+    await choose(field("Sort key's type"), "number");
     await press("+ Add index");
-    await field("Index name").fill("by_stage");
-    await field("Index partition key").fill("stage");
-    await field("Projection").selectOption("keys only");
+    await type(field("Index name"), "by_stage");
+    await type(field("Index partition key"), "stage");
+    await choose(field("Projection"), "keys only");
     await press("+ Add index");
-    await field("Index name").last().fill("by_total");
-    await field("Kind").last().selectOption("local");
-    await field("Index sort key").last().fill("total");
-    await field("Index sort key's type").last().selectOption("number");
-    await field("Projection").last().selectOption("INCLUDE");
-    await field("Attribute").last().fill("a,b");
+    await type(field("Index name").last(), "by_total");
+    await choose(field("Kind").last(), "local");
+    await type(field("Index sort key").last(), "total");
+    await choose(field("Index sort key's type").last(), "number");
+    await choose(field("Projection").last(), "INCLUDE");
+    await type(field("Attribute").last(), "a,b");
     await press("Create");
     await refused(/tableName.*failed to satisfy/i);
-    await field("Table name").fill("orders");
+    await type(field("Table name"), "orders");
     await picture("create");
     await control("Create").dblclick();
     await sees("h1", "Tables / orders");
@@ -48,31 +49,31 @@ export const tableSteps = {
   },
   async "its settings change"() {
     await press("Turn on: Expiry (TTL)");
-    await field("Attribute").fill("expires at");
+    await type(field("Attribute"), "expires at");
     await picture("expiry");
     await save("Turn on", /^Expiry \(TTL\)onexpires at/);
     await press("Turn on: Stream");
-    await field("Each record has").selectOption("keys only");
+    await choose(field("Each record has"), "keys only");
     await save("Turn on", /^Streamonkeys only/);
     await press("Change: Point-in-time recovery");
     await page.getByRole("checkbox").check();
-    await field("Window in days").fill("7");
+    await type(field("Window in days"), "7");
     await picture("recovery");
     await save("Save", /^Point-in-time recovery.*7 days/);
     await press("Turn on: Deletion protection");
     await save("Turn on", /^Deletion protectionon/);
     await press("Change: Capacity");
-    await field("Mode").selectOption("provisioned");
-    for (const [place, input] of (await page.locator("dialog input:enabled").all()).entries()) await input.fill(`${place + 1}000`);
+    await choose(field("Mode"), "provisioned");
+    for (const [place, input] of (await page.locator("dialog input:enabled").all()).entries()) await type(input, `${place + 1}000`);
     await picture("capacity");
     await save("Save", /^Capacitynot enforcedprovisioned: 1,000 read and 2,000 write/);
     await press("Add tag");
-    await field("Key").fill("team");
-    await field("Value").fill("shop");
+    await type(field("Key"), "team");
+    await type(field("Value"), "shop");
     await save("Save", /^teamshop/);
     await press("Add index");
-    await field("Index name").fill("by_odd");
-    await field("Index partition key").fill(MARKUP);
+    await type(field("Index name"), "by_odd");
+    await type(field("Index partition key"), MARKUP);
     await picture("add-index");
     await save("Add", /^by_oddglobalactive<img/);
     await picture("settings");
@@ -89,8 +90,8 @@ export const tableSteps = {
     await press("Remove");
     await save("Remove tag");
     await press("Change: Capacity");
-    await field("Mode").selectOption("on demand");
-    await field("Most write units").fill("50");
+    await choose(field("Mode"), "on demand");
+    await type(field("Most write units"), "50");
     await save("Save", /^Capacitynot enforcedon demand, at most unlimited read and 50 write/);
     await press("Change: Point-in-time recovery");
     await page.getByRole("checkbox").uncheck();
@@ -102,7 +103,7 @@ export const tableSteps = {
     for (const part of ["expires at", "by_odd", "team", "recovery_days"]) assert.ok(!described("orders").includes(part), described("orders"));
   },
   async "a table is emptied by its name, unless it is protected"() {
-    const empty = (name) => field("Type the table's name to confirm").fill(name).then(() => press("Empty table"));
+    const empty = (name) => type(field("Type the table's name to confirm"), name).then(() => press("Empty table"));
     fastpath("table create full --partition-key name:B --sort-key a.b:N --protect");
     put("full", ...Array.from({ length: 112 }, (_, n) => ({ name: { B: btoa(n % 9) }, "a.b": { N: `${n}` }, more: { S: "x" } })));
     await visit("settings", { table: "full" });

@@ -4,6 +4,7 @@ import { readFileSync } from "node:fs";
 import { after, test } from "node:test";
 import { browser, page, signIn } from "./driver.js";
 import { itemSteps } from "./items.js";
+import { keyboardSteps } from "./keyboard.js";
 import { pairSteps } from "./pairs.js";
 import { rightsSteps } from "./rights.js";
 import { searchSteps } from "./searches.js";
@@ -16,7 +17,8 @@ test("the daily work", async () => {
   for (const event of ["pageerror", "dialog"]) page.on(event, (what) => wrong.push(what));
   page.on("console", (message) => /Content Security Policy|Trusted/.test(message.text()) && wrong.push(message.text()));
   await signIn(readFileSync(process.env.FASTPATH_KEY_FILE, "utf8"));
-  for (const [name, step] of Object.entries({ ...tableSteps, ...itemSteps, ...searchSteps, ...pairSteps, ...rightsSteps })) {
+  const steps = { ...tableSteps, ...itemSteps, ...searchSteps, ...keyboardSteps, ...pairSteps, ...rightsSteps };
+  for (const [name, step] of Object.entries(steps)) {
     console.log(name);
     await step().catch(async (error) => assert.fail(`${error.stack}\n${wrong}\n${(await page.innerText("body")).slice(0, 4000)}`));
     assert.equal(await page.locator("main img, dialog img").count(), 0);
