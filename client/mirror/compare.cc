@@ -52,6 +52,7 @@ size_t KeyBytesOf(const Suspects& suspects) {
 void AddDifference(const Key& key, const Suspect& suspect, Verdict& verdict) {
   if (verdict.examples.contains(key)) return;
   ++verdict.differing;
+  if (std::string_view(suspect.how) == "extra" && ++verdict.extra == 1) verdict.first_extra = key;
   if (verdict.examples.size() < kSavedKeysLimit &&
       KeyBytesOf(verdict.examples) + key.size() <= kSavedKeysLimitBytes) {
     verdict.examples[key] = suspect;

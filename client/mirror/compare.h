@@ -36,6 +36,8 @@ struct Verdict {
   uint64_t differing = 0;  // They stayed different, and no mirror was about to mend them.
   uint64_t changing = 0;   // They changed at the source meanwhile, so the mirror refreshes them.
   Suspects examples;       // As many of the differing ones as the mirror's item can hold.
+  uint64_t extra = 0;      // Those of the differing ones that only the target has.
+  Key first_extra;
 };
 
 inline constexpr int kPasses = 2;

@@ -187,10 +187,8 @@ class Finisher {
     const auto forget = [](State& state) { return ++state.epoch, absl::OkStatus(); };
     const absl::Status saved = StateItem(FirstTarget(setup_)).Change(forget).status();
     if (!saved.ok()) return saved;
-    return absl::FailedPreconditionError(
-        absl::StrCat(count,
-                     " of the items differ: stop any other writer of the target. "
-                     "`mirror verify --repair` names and mends them"));
+    return absl::FailedPreconditionError(absl::StrCat(
+        count, " of the items differ: stop any other writer of the target. ", kRepairAdvice));
   }
 
   // If a later step fails, the mirror writes into the new stream. The next try must renew that too.
@@ -386,8 +384,8 @@ absl::Status FinishAsHolder(Setup setup, const FinishOptions& options, Table sou
   }
   if (status.ok() && plan.keeps_own_writes) setup.note(kOwnWritesInStream);
   if (!absl::IsDataLoss(status)) return status;
-  return absl::DataLossError(
-      absl::StrCat(status.message(), ", so `mirror run` has to repair all items first"));
+  return absl::DataLossError(absl::StrCat(
+      status.message(), ", so `mirror run` has to repair all items first. ", kRepairAllLoses));
 }
 
 }  // namespace

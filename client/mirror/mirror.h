@@ -57,9 +57,10 @@ absl::Status Run(const Setup& setup, const RunOptions& options);
 absl::StatusOr<Report> Status(const Setup& setup);
 
 // The tables are equal if no item differs. `repair` asks the mirror to refresh those that do.
+// Without `remove_extra` it asks for nothing if the target has items that the source lacks.
 // It opens the stream of a target in Fastpath, so that Finish can tell which items changed since.
 // It resumes an interrupted verification.
-absl::StatusOr<Verdict> Verify(const Setup& setup, bool repair);
+absl::StatusOr<Verdict> Verify(const Setup& setup, bool repair, bool remove_extra = false);
 
 // For a command that finds its mirror finished. It succeeds only if the tables are still equal.
 absl::Status ConfirmFinished(const Setup& setup);

@@ -176,8 +176,7 @@ class Rehearsal {
       return 1.0;
     });
     if (verdict.ok() && verdict->differing > 0) {
-      Block(absl::StrCat(verdict->differing,
-                         " of the items differ: `mirror verify --repair` names and mends them"));
+      Block(absl::StrCat(verdict->differing, " of the items differ: ", kRepairAdvice));
     }
     if (!absl::IsDataLoss(verdict.status())) return Require(verdict.status());
     if (options_.trust_target) return;

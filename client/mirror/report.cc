@@ -35,7 +35,7 @@ std::string TroubleOfLateWrites(const State& state) {
       state.checkpoint.phase == Phase::kFinished
           ? "`mirror drop`, or `mirror reverse` and a `mirror verify` without differences,"
           : "a `mirror verify` without differences",
-      " ends this report");
+      " ends this report. The list of these items is then lost");
 }
 
 std::string UnknownOfFinished(const State& state) {
@@ -81,8 +81,8 @@ std::vector<std::string> TroublesOf(const State& state) {
   if (state.differing > 0) {
     all.push_back(absl::StrCat(
         state.differing,
-        " of the items differed in the last comparison: stop any other writer of the target. "
-        "`mirror verify --repair` names and mends them"));
+        " of the items differed in the last comparison: stop any other writer of the target. ",
+        kRepairAdvice));
   }
   if (state.repair_all || !state.to_repair.empty())
     all.emplace_back("differences wait for their repair");

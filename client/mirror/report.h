@@ -16,6 +16,11 @@ namespace fastpath::client::mirror {
 inline constexpr int64_t kLagLimit_s = 60;
 inline constexpr char kNotCopiedYet[] =
     "the mirror has not copied or repaired all items yet: see `mirror status`";
+inline constexpr char kRepairAdvice[] =
+    "`mirror verify` names them. With --repair it overwrites them with the source's items, so "
+    "another writer's changes to the target are lost";
+inline constexpr char kRepairAllLoses[] =
+    "That overwrites the target's differing items, and deletes those that the source lacks";
 inline constexpr char kBlindTime[] =
     "`finish --close-stream` left the old source without a stream for a moment";
 inline constexpr char kNoRecentLook[] =

@@ -49,9 +49,10 @@ void NoteNextSteps(const Setup& setup, const State& turned) {
       "the old source's stream will get the mirror's writes: remove its handlers, in all regions, "
       "before `mirror run`");
   setup.note(turned.late_keys.empty()
-                 ? "start `mirror run` with the same options as before"
+                 ? "start `mirror run` with the same options as before. It may overwrite or delete "
+                   "any item that another program has written to the old source since `finish`"
                  : "do not start `mirror run` yet: the old source was written after `finish`, and "
-                   "it may overwrite those items. `mirror status` lists them");
+                   "it may overwrite or delete those items. `mirror status` lists them");
 }
 
 }  // namespace

@@ -116,8 +116,8 @@ std::optional<absl::Status> HoldLease(const Setup& setup, const RunOptions& opti
   if (absl::IsAborted(status)) setup.note(std::string(status.message()));
   if (status.ok() || absl::IsUnknown(status) || absl::IsAborted(status)) return std::nullopt;
   if (!absl::IsDataLoss(status)) return status;
-  setup.note(
-      absl::StrCat("changes may be lost, so all items will be repaired: ", status.message()));
+  setup.note(absl::StrCat("changes may be lost, so all items will be repaired: ", status.message(),
+                          ". ", kRepairAllLoses));
   Pause(setup.to->timing().Of(kPauseAfterGap), setup.stop).IgnoreError();
   return std::nullopt;
 }
@@ -183,9 +183,9 @@ absl::Status Run(const Setup& setup, const RunOptions& options) {
   const Sides sides(setup, *state, home.patience);
   if (const absl::Status same = sides.Check().status(); !same.ok()) {
     if (!absl::IsFailedPrecondition(same)) return same;
-    return absl::FailedPreconditionError(absl::StrCat(same.message(), ". ", home.Shown(),
-                                                      " has a mirror from ", state->from,
-                                                      ", which `mirror drop` would forget"));
+    return absl::FailedPreconditionError(
+        absl::StrCat(same.message(), ". ", home.Shown(), " has a mirror from ", state->from,
+                     ", which `mirror drop` would forget. That changes no item"));
   }
   setup.note(
       absl::StrCat("source: ", sides.source().Shown(), "; target: ", sides.target().Shown()));

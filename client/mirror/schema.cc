@@ -16,6 +16,7 @@ constexpr const char* kIndexLists[] = {"LocalSecondaryIndexes", "GlobalSecondary
 constexpr Millis kTableStatusPause{500};
 constexpr int kUnseenTableLooks = 20;  // DynamoDB may deny a new table for some seconds.
 constexpr size_t kTagsLimit = 50;
+constexpr int kCountedItemsLimit = 100;
 constexpr int64_t kOldestExpiry_s = int64_t{5} * 365 * 24 * 3600;  // An older time is ignored.
 
 // Empty if the value cannot be a part of a key.
@@ -125,21 +126,6 @@ absl::StatusOr<Description> CreateTarget(const Table& source, const Description&
     note(absl::StrCat("created ", target.Shown(), ". Not copied: ", absl::StrJoin(omitted, "; ")));
   }
   return made;
-}
-
-absl::Status CheckEmpty(const Table& table) {
-  std::string after;
-  do {
-    const auto answer = table.Ask("Scan", R"(,"ConsistentRead":true,"Limit":1)" + after);
-    if (!answer.ok()) return answer.status();
-    if (!Json(*answer)["Items"].Elements().empty()) {
-      return absl::FailedPreconditionError(table.Shown() +
-                                           " has items, and a new mirror needs an empty target");
-    }
-    after = Json(*answer)["LastEvaluatedKey"].raw();
-    if (!after.empty()) after.insert(0, R"(,"ExclusiveStartKey":)");
-  } while (!after.empty());
-  return absl::OkStatus();
 }
 
 uint64_t CapacityOf(Json table, const std::string& kind) {
@@ -299,6 +285,26 @@ absl::Status AddIndexLike(const Description& source, const Table& table, const s
   return absl::OkStatus();
 }
 
+absl::Status CheckEmpty(const Table& target, const KeyNames& key_names) {
+  std::string after;
+  do {
+    const auto answer = target.Ask(
+        "Scan", absl::StrCat(R"(,"ConsistentRead":true,"Limit":)", kCountedItemsLimit, after));
+    if (!answer.ok()) return answer.status();
+    const std::vector<Json> items = Json(*answer)["Items"].Elements();
+    after = Json(*answer)["LastEvaluatedKey"].raw();
+    if (!items.empty()) {
+      return absl::FailedPreconditionError(
+          absl::StrCat(target.Shown(), " has items (", after.empty() ? "" : "at least ",
+                       items.size(), ", such as ", KeyOf(key_names, items.front()),
+                       "), and a new mirror needs an empty target. Check that the two sides are "
+                       "not swapped, or name another target with --to-table"));
+    }
+    if (!after.empty()) after.insert(0, R"(,"ExclusiveStartKey":)");
+  } while (!after.empty());
+  return absl::OkStatus();
+}
+
 absl::StatusOr<Description> PrepareTarget(const Table& source, const Description& described,
                                           const Table& target, const Note& note) {
   absl::StatusOr<Description> found = Describe(target);
@@ -316,7 +322,7 @@ absl::StatusOr<Description> PrepareTarget(const Table& source, const Description
   if (const std::string difference = SchemaDifference(described, *found); !difference.empty()) {
     return absl::FailedPreconditionError(absl::StrCat(target.Shown(), " exists, but ", difference));
   }
-  absl::Status status = CheckEmpty(target);
+  absl::Status status = CheckEmpty(target, found->key_names);
   if (status.ok() && lacks_ttl) {
     const std::string members =
         absl::StrCat(R"(,"TimeToLiveSpecification":{"Enabled":true,"AttributeName":)",

@@ -64,6 +64,9 @@ absl::Status AddIndexLike(const Description& source, const Table& table, const s
 
 using Note = std::function<void(const std::string&)>;  // Tells the operator one line.
 
+// FailedPrecondition: it has items.
+absl::Status CheckEmpty(const Table& target, const KeyNames& key_names);
+
 // Creates the target, or checks that it matches and is empty.
 absl::StatusOr<Description> PrepareTarget(const Table& source, const Description& described,
                                           const Table& target, const Note& note);

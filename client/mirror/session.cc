@@ -88,6 +88,11 @@ absl::StatusOr<Positions> Session::FindPositions() {
   }
   if (options_.finishing) return absl::DataLossError("the mirror has followed no stream");
   if (!stream_ && saved.phase != Phase::kNew) return Positions();
+  // The mirror has written nothing yet, and may have been created long ago.
+  if (saved.phase == Phase::kNew) {
+    absl::Status empty = CheckEmpty(sides_.target(), described_.target.key_names);
+    if (!empty.ok()) return empty;
+  }
   Checkpoint first{.phase = saved.phase == Phase::kNew ? Phase::kCopying : Phase::kRepairing,
                    .stream = label,
                    .positions_ms = timing_.now_ms(),

@@ -85,6 +85,8 @@ absl::Status Verification::AdvanceWatch(const Comparer::Watchers& watchers, Verd
     verdict.differing = later->differing;
     verdict.changing += later->changing;
     verdict.examples = later->examples;
+    verdict.extra = later->extra;
+    verdict.first_extra = later->first_extra;
   }
   if (!absl::IsDataLoss(later.status())) return later.status();
   setup_.note(
@@ -135,7 +137,7 @@ absl::Status Verification::Save(const Verdict& verdict, bool repair) const {
   return StateItem(FirstTarget(setup_)).Change(save).status();
 }
 
-absl::StatusOr<Verdict> Verify(const Setup& setup, bool repair) {
+absl::StatusOr<Verdict> Verify(const Setup& setup, bool repair, bool remove_extra) {
   const Table home = FirstTarget(setup);
   const absl::StatusOr<State> state = StateAfterLateLook(setup);
   if (!state.ok()) return state.status();
@@ -166,7 +168,9 @@ absl::StatusOr<Verdict> Verify(const Setup& setup, bool repair) {
   absl::StatusOr<Verdict> verdict = verification.Run({catch_up, progress}, resumable);
   absl::Status status = verdict.status();
   if (status.ok()) status = sides.Check().status();
-  if (status.ok()) status = verification.Save(*verdict, repair);
+  if (!status.ok()) return status;
+  // Extra items show another writer, whose values may also be among the other differences.
+  status = verification.Save(*verdict, repair && (remove_extra || verdict->extra == 0));
   return status.ok() ? verdict : status;
 }
 

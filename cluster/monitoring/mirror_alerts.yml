@@ -15,7 +15,8 @@ groups:
           summary: "The target of {{ $labels.job }} is not kept current."
           description: >-
             No process runs the mirror, or it lags, repairs or cannot write an item. `fastpath mirror
-            status` says why. After 23 hours without progress it has to compare all items again.
+            status` says why. After 23 hours without progress it has to compare all items again,
+            and overwrites or deletes other programs' writes to the target.
       - alert: FastpathMirrorLateWritesUnknown
         expr: max by (job) (fastpath_mirror_health_unknown) == 1
         for: 5m

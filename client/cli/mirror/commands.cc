@@ -43,7 +43,10 @@ Nothing was tested against AWS itself.)";
 constexpr char kMirrorRunFooter[] =
     R"(Each change costs one consistent read at the source. SIGINT and SIGTERM save the positions. After
 a crash, the next process first waits 1.25 times --settle. A second process stands by. The command
-ends with 0 when the mirror is finished.)";
+ends with 0 when the mirror is finished.
+
+A new mirror needs an empty target. After a gap in the stream, or a pause of 23 hours, the mirror
+makes the target equal to the source again: it overwrites or deletes other programs' writes there.)";
 
 constexpr char kMirrorFinishFooter[] =
     R"(Stop the source's writers first, and start them on the target only after exit code 0. The command
@@ -76,7 +79,8 @@ interruption it resumes on the same host.)";
 
 constexpr char kMirrorReverseFooter[] =
     R"(`mirror run` then brings the changes since `finish` to the old source, whose stream and handlers
-see them as writes. After `finish --read-only`, --endpoints must name the old source's cluster.)";
+see them as writes. It may overwrite or delete any item that was written there after `finish`.
+After `finish --read-only`, --endpoints must name the old source's cluster.)";
 
 struct MirrorArguments {
   std::string table, to_table, metrics;
@@ -85,7 +89,7 @@ struct MirrorArguments {
   double settle_s = 60;
   mirror::RunOptions run;
   bool repair = false, close_stream = false, read_only = false, trust_target = false, quiet = false;
-  bool trust_stream = false, dry_run = false, strict = false;
+  bool trust_stream = false, dry_run = false, strict = false, remove_extra = false;
 };
 
 struct MirrorCall {
@@ -202,13 +206,24 @@ Exit ShowMirror(const MirrorCall& call) {
 }
 
 Exit VerifyMirror(const MirrorCall& call) {
-  const absl::StatusOr<mirror::Verdict> verdict = mirror::Verify(call.setup, call.arguments.repair);
+  const MirrorArguments& given = call.arguments;
+  const absl::StatusOr<mirror::Verdict> verdict =
+      mirror::Verify(call.setup, given.repair, given.remove_extra);
   if (!verdict.ok()) return EndMirrorCall(call, verdict.status());
   call.display.Clear();
   PrintMirrorVerdict(call.context, *verdict);
   if (verdict->differing == 0) return kOk;
-  if (call.arguments.repair)
+  if (!given.repair) return kRefused;
+  if (verdict->extra == 0 || given.remove_extra) {
     PrintNote("`mirror run` repairs them; verify again when `mirror status` succeeds");
+  } else {
+    PrintError(absl::StrCat(
+        "nothing is repaired: that would delete ", Thousands(verdict->extra),
+        " of the target's items, which the source lacks, such as ", verdict->first_extra,
+        ". If another program wrote them, stop it, and copy the items that you need to the source. "
+        "If the mirror is stopped, they may be deletions that it has yet to follow. To delete "
+        "them, and to overwrite the target's other differing items, add --remove-extra"));
+  }
   return kRefused;
 }
 
@@ -357,7 +372,13 @@ void AddMirrorCommands(CLI::App& app, Context& context, Exit& exit) {
   CLI::App* verify = add(
       "verify", "Compare all items, also amid writes; exit code 1 if they differ", VerifyMirror);
   verify->footer(kMirrorVerifyFooter);
-  verify->add_flag("--repair", arguments->repair, "Have the mirror copy the differing items again");
+  CLI::Option* repair =
+      verify->add_flag("--repair", arguments->repair,
+                       "Have the mirror overwrite the differing items with the source's");
+  verify
+      ->add_flag("--remove-extra", arguments->remove_extra,
+                 "Let --repair also delete the items that only the target has")
+      ->needs(repair);
   AddMirrorLimits(*verify, *arguments, false);
 
   CLI::App* finish = add("finish", "End the mirror, once the target has everything", FinishMirror);

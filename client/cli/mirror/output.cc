@@ -141,7 +141,7 @@ void PrintMirrorVerdict(const Context& context, const mirror::Verdict& verdict) 
         .Name("items")
         .Number(verdict.items);
     json.Name("differing").Number(verdict.differing).Name("changing").Number(verdict.changing);
-    json.Name("examples").BeginArray();
+    json.Name("extra").Number(verdict.extra).Name("examples").BeginArray();
     for (const auto& [key, suspect] : verdict.examples) {
       json.BeginObject().Name("key").Raw(key).Name("target").String(suspect.how).EndObject();
     }

@@ -211,6 +211,65 @@ class Commands(Clusters):
         self.assertNotIn("comparing all items", said)
         self.check_items(ledger, self.old, self.new)
 
+    def fill_namesake(self, side: Fastpath, table: str, *numbers: int) -> Ledger:
+        """Another program's table. Its items differ from those of the mirror's source."""
+        if table not in side.db.list_tables()["TableNames"]:
+            side.db.create_table(TableName=table, StreamSpecification=STREAM, **SCHEMA)
+            side.db.update_time_to_live(TableName=table, TimeToLiveSpecification=dict(Enabled=True, AttributeName="until"))
+        theirs = Ledger(table)
+        theirs.put_items(side, {number: item_of(number, 99) for number in numbers})
+        return theirs
+
+    def test_a_new_mirror_spares_a_namesake(self) -> None:
+        _, mirror = self.begin("taken", 3)
+        theirs = self.fill_namesake(self.new, "taken", 2, 7)
+        for options in ((), ("--once",)):
+            self.assertRegex(mirror.do("run", *options, code=1), r'has items \(2, such as .*"[27]\.5".*--to-table')
+        self.check_items(theirs, self.new)
+
+    def test_a_mirror_that_has_never_copied_spares_a_target_that_was_filled_since(self) -> None:
+        _, mirror = self.begin("abandoned", 3)
+        self.old.cluster.fastpath("table", "update", "abandoned", "--stream", "off")
+        self.assertIn("UpdateTable", mirror.do("run", "--enable-stream", code=1))
+        theirs = self.fill_namesake(self.new, "abandoned", 1, 2)
+        said = mirror.do("run", "--once", code=None, notes=True)
+        self.check_items(theirs, self.new)
+        self.assertIn("needs an empty target", said)
+
+    def test_no_command_writes_to_a_namesake_of_a_deleted_table(self) -> None:
+        for table, side, other in (("new_again", self.new, self.old), ("old_again", self.old, self.new)):
+            with self.subTest(table):
+                ledger, mirror = self.begin(table, 3)
+                self.old.allow(read=table, write=table, manage=table)
+                mirror.do("run", "--once")
+                side.cluster.fastpath("table", "delete", table)
+                theirs = self.fill_namesake(side, table, 2, 7)
+                for _direction in range(2):
+                    for command in (("run",), ("run", "--once"), ("finish",)):
+                        self.assertIn("deleted or replaced", mirror.do(*command, code=1))
+                    mirror.do("verify", "--repair", code=1)
+                    mirror.do("reverse", code=None)
+                self.assertTrue(mirror.status()["reversed"])
+                mirror.do("drop")
+                self.assertIn("needs an empty target", mirror.do("run", "--once", code=1))
+                self.check_items(theirs, side)
+                self.check_items(ledger, other)
+
+    def test_a_repair_deletes_another_programs_items_only_with_consent(self) -> None:
+        ledger, mirror = self.begin("moved", 3)
+        with mirror.running():
+            mirror.await_following()
+            theirs = self.fill_namesake(self.new, "moved", 2, 7, 8)
+            theirs.items = ledger.items | theirs.items
+            said = mirror.do("verify", "--repair", code=1)
+            node.eventually("no repair waits", lambda: "their repair" not in mirror.status().get("trouble", ""), interval_s=0.3)
+            self.check_items(theirs, self.new)
+            self.assertRegex(said, r'would delete 2 of the .* such as .*"[78]\.5".*--remove-extra')
+            self.assertIn("changes to the target are lost", mirror.do("status", code=1))
+            mirror.do("verify", "--repair", "--remove-extra", code=1)
+            mirror.await_following()
+        self.check_items(ledger, self.old, self.new)
+
     def test_options_come_before_variables(self) -> None:
         _, mirror = self.begin("options", 1)
         to_old = ("--to-endpoint", self.old.url, "--to-key-file", str(self.old.key_file.with_name("test.key")))

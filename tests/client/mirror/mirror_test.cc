@@ -572,7 +572,7 @@ TEST_F(Mirror, VerificationComparesValuesAndIgnoresExpiredItems) {
   EXPECT_TRUE(Shows("4 of the items differed"));
   EXPECT_THAT(Said(Finish(command->setup, kTrusting)), HasSubstr("4 of the items differ"));
   EXPECT_TRUE(from.HasOpenStream());
-  EXPECT_EQ(Verify(command->setup, true).value().examples.size(), 4);
+  EXPECT_EQ(Verify(command->setup, true, /*remove_extra=*/true).value().examples.size(), 4);
   EXPECT_EQ(Finish(command->setup, {}), absl::OkStatus());
   EXPECT_FALSE(to.items().contains("invented"));
 }
@@ -580,7 +580,9 @@ TEST_F(Mirror, VerificationComparesValuesAndIgnoresExpiredItems) {
 TEST_F(Mirror, ManyDifferencesAreRepairedByAScan) {
   ASSERT_TRUE(Follow());
   for (int id = 0; id < 150; ++id) to.Put(absl::StrCat("invented", id));
-  EXPECT_EQ(Verify(command->setup, true).value().differing, 150);
+  EXPECT_EQ(Verify(command->setup, true).value().extra, 150);
+  EXPECT_TRUE(Shows("150 of the items differed"));
+  EXPECT_EQ(Verify(command->setup, true, /*remove_extra=*/true).value().differing, 150);
   EXPECT_TRUE(BecomesEqual());
 }
 
