@@ -18,7 +18,6 @@ constexpr char kKeyName[] = "k";
 constexpr char kValueName[] = "v";
 constexpr char kCountName[] = "n";
 
-std::string OtherTable(const FastpathOptions& options) { return options.table + "2"; }
 std::string IndexAttribute(size_t number) { return absl::StrCat("g", number); }
 std::string IndexName(size_t number) { return "by_" + IndexAttribute(number); }
 // It differs from the item's key, so that index rows do not lie in the order of their items.
@@ -121,7 +120,7 @@ class FastpathTarget : public Target {
     client::TransactWrite two;
     two.Put(options_.table, ItemOf(key, operation));
     if (options_.work == Work::kTransactGroup)
-      return two.Put(OtherTable(options_), ItemOf(key, operation));
+      return two.Put(options_.other_table(), ItemOf(key, operation));
     const auto* group = client::GroupOf(map_, client::Key(options_.table, key));
     std::string other;
     for (uint64_t far = operation.key + kFar; other.empty(); ++far) {
@@ -191,7 +190,7 @@ absl::StatusOr<std::unique_ptr<Target>> MakeFastpath(const FastpathOptions& opti
     clients.push_back(*std::move(client));
   }
   if (create) {
-    for (const std::string& name : {options.table, OtherTable(options)}) {
+    for (const std::string& name : {options.table, options.other_table()}) {
       if (name != options.table && options.work != Work::kTransactGroup) continue;
       absl::Status made = CreateTable(clients.front(), name, options);
       if (!made.ok()) return made;

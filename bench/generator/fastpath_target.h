@@ -36,12 +36,14 @@ struct FastpathOptions {
   Work work = Work::kPut;
   bool tokens = false;  // Each transaction has its own token, as with an AWS SDK.
   ReadBy read_by = ReadBy::kGet;
-  std::string table = "bench";     // kTransactGroup also uses this name with a "2" appended.
+  std::string table = "bench";
   size_t indexes = 0;              // Global: "by_g1" on the attribute "g1", and so on.
   bool keys_only_indexes = false;  // Otherwise they hold whole items.
   bool async_indexes = false;
   size_t index_attributes = 0;  // Items have so many of these attributes, even without the indexes.
   bool change_index_keys = false;  // Each put has new values for them.
+
+  std::string other_table() const { return table + "2"; }  // Only kTransactGroup uses it.
 };
 
 absl::StatusOr<std::unique_ptr<Target>> MakeFastpath(const FastpathOptions& options, size_t lanes,

@@ -1,10 +1,13 @@
 // fastpath-bench: puts a load on a Fastpath cluster and reports rates and
 // latencies. See --help and bench/README.md.
+#include <utility>
+
 #include "absl/strings/str_split.h"
 #include "bench/generator/delivery_target.h"
 #include "bench/generator/fastpath_target.h"
 #include "bench/generator/gateway_target.h"
 #include "bench/generator/program.h"
+#include "bench/generator/table_check.h"
 #include "partition/model/index.h"
 
 namespace {
@@ -35,6 +38,8 @@ Puts a load on a Fastpath cluster: writes of whole items, counters, transactions
                          query           a query of the table
                          query-index     a query of the index by_g1; needs kept index keys
   --table NAME         the table (default bench)
+  --overwrite yes      also use a table in which the load would overwrite other programs' items,
+                       or end their protection. Only its first 1,000 items are checked (default no)
   --indexes N          the table is created with N global indexes, by_g1 to by_gN, and items
                        have their keys g1 to gN (default 0)
   --index-holds H      items, or keys: what the new indexes hold (default items)
@@ -43,8 +48,8 @@ Puts a load on a Fastpath cluster: writes of whole items, counters, transactions
   --index-keys K       kept, or changed: each put gives them new values (default kept)
   --gateway PORT       call DynamoDB's API on this port of 127.0.0.1 as boto3 does, with a
                        connection for each lane: PutItem, and GetItem or Query. The table has
-                       a sort key. Of the options above, only --endpoints, --eventual, --read
-                       and --table count
+                       a sort key. Of the options above, only --endpoints, --eventual, --read,
+                       --table and --overwrite count
   --gateway-keys FILE  the first access key in FILE signs those calls
 )";
 
@@ -77,7 +82,7 @@ void AddIndexOptions(fastpath::bench::Program& program, fastpath::bench::Fastpat
 int main(int argc, char** argv) {
   using namespace fastpath::bench;
   FastpathOptions fastpath;
-  bool deliver = false;
+  bool deliver = false, may_write = false;
   std::vector<std::string> deliver_in;
   uint16_t gateway_port = 0;
   std::string gateway_keys;
@@ -114,6 +119,7 @@ int main(int argc, char** argv) {
        [&](const std::string& text) { fastpath.busy_poll = YesOrNo("--busy-poll", text); }},
       {"--tokens", [&](const std::string& text) { fastpath.tokens = YesOrNo("--tokens", text); }},
       {"--table", [&](const std::string& text) { fastpath.table = text; }},
+      {"--overwrite", [&](const std::string& text) { may_write = YesOrNo("--overwrite", text); }},
       {"--gateway",
        [&](const std::string& text) {
          gateway_port = static_cast<uint16_t>(Number("--gateway", text, 1, 65'535));
@@ -121,7 +127,10 @@ int main(int argc, char** argv) {
       {"--gateway-keys", [&](const std::string& text) { gateway_keys = text; }},
   };
   AddIndexOptions(program, fastpath);
-  program.make = [&](size_t lanes, bool create) {
+  program.make = [&](size_t lanes, bool create) -> absl::StatusOr<std::unique_ptr<Target>> {
+    if (!std::exchange(may_write, true)) {
+      if (absl::Status own = CheckOwnTables(fastpath); !own.ok()) return own;
+    }
     if (gateway_port != 0) return MakeGateway(fastpath, gateway_port, gateway_keys, lanes, create);
     return deliver && !create ? MakeDelivery(fastpath, deliver_in)
                               : MakeFastpath(fastpath, lanes, create);
