@@ -85,7 +85,7 @@ absl::StatusOr<std::string> ReadKeyFile(const std::string& file, struct stat& in
 // `old` is null for a new file.
 absl::Status WriteKeyFile(const std::string& file, const std::string& text,
                           const struct stat* old) {
-  const std::string draft = file + ".new";
+  const std::string draft = file + ".fastpath-new";  // The user may have keys in FILE.new.
   unlink(draft.c_str());
   absl::StatusOr<File> made = File::Open(draft, O_WRONLY | O_CREAT | O_EXCL);
   if (!made.ok()) return made.status();

@@ -195,7 +195,8 @@ Exit Export(Context& context, const ExportArguments& arguments) {
   const auto there = std::filesystem::status(target, none);
   if (is_regular_file(there)) target = std::filesystem::canonical(target, none);
   const bool named = !exists(there) || is_regular_file(there);  // No pipe, no device.
-  const std::string path = named ? target.string() + ".new" : target.string();
+  // A user's file may end with ".new".
+  const std::string path = named ? target.string() + ".fastpath-new" : target.string();
   std::FILE* file = std::fopen(path.c_str(), "wb");
   if (file == nullptr) {
     PrintError(absl::StrCat("cannot write ", path));
@@ -220,8 +221,9 @@ void AddExport(CLI::App& app, Context& context, Exit& exit) {
       app.add_subcommand("export", "Write a table's items as JSON lines, or as DynamoDB's export");
   command->add_option("table", arguments->table, "The table")->required();
   command
-      ->add_option("file", arguments->file,
-                   "Output file or folder, also s3://BUCKET/KEY; - for standard output")
+      ->add_option(
+          "file", arguments->file,
+          "Output file, which is replaced, or folder; also s3://BUCKET/KEY; - for standard output")
       ->capture_default_str();
   command
       ->add_option("--format", arguments->format,

@@ -192,7 +192,10 @@ Exit Run(Context& context, const ImportArguments& arguments) {
   return Import(context, arguments, *std::move(types), *table, *std::move(files)).Run();
 }
 
-constexpr char kFooter[] = R"help(These formats are recognised automatically:
+constexpr char kFooter[] =
+    R"help(An item replaces the table's whole item with the same key. Other items stay.
+
+These formats are recognised automatically:
   JSON       one object per line, objects over several lines, or a list of them
   DynamoDB   its JSON ({"id":{"S":"a"}}), an export to S3 (its folder), the output of
              `aws dynamodb scan`, a file for `aws dynamodb batch-write-item`
