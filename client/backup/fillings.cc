@@ -89,8 +89,9 @@ std::string WarningOf(const Filling& filling, const api::Map& map, Micros now) {
       absl::StrCat("reports that the ", filling.has_job() ? "import" : "restore", " of table ",
                    name, " has failed: ", filling.failure());
   if (UnfinishedTableOf(filling, map) != nullptr) {
-    return failed + (filling.ended() ? ". Delete the table"
-                                     : ". The nodes try again until you delete the table");
+    return failed + (filling.ended() ? ". Delete the table, which has only the unfinished copy"
+                                     : ". The nodes try again until you delete the table, which "
+                                       "has only the unfinished copy");
   }
   const bool made_again = std::ranges::any_of(
       map.tables(), [&](const api::Table& table) { return table.name() == name; });

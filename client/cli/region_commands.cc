@@ -251,7 +251,8 @@ void DefineRejoin(CLI::App& rejoin, const std::shared_ptr<RegionArguments>& argu
                   Context& context, Exit& exit) {
   rejoin.add_option("--out", arguments->out, "Save the old copy in a new folder below this one")
       ->capture_default_str();
-  rejoin.add_flag("--force", arguments->force, "Also replace a copy that has not diverged");
+  rejoin.add_flag("--force", arguments->force,
+                  "Also save and replace a copy that has not diverged");
   rejoin.footer(
       "Run it in a sound region. The other region's unsent writes survive only in the folder.\n"
       "If the command fails or is interrupted, repeat it.");
@@ -290,8 +291,9 @@ void AddRegionCommands(CLI::App& app, Context& context, Exit& exit) {
   add->callback([&, arguments] { exit = RunRegionAdd(context, *arguments); });
   remove->add_flag("--force", arguments->force,
                    "Skip a region that is silent or full; unsent writes then never arrive");
-  remove->add_flag("--delete", arguments->delete_copy,
-                   "Delete the region's copy, which otherwise stays as a table of its own");
+  remove->add_flag(
+      "--delete", arguments->delete_copy,
+      "Delete the region's copy with its items; it otherwise stays as a table of its own");
   remove
       ->add_flag("--cancel", arguments->cancel,
                  "End an unfinished removal or deletion; the region takes writes again")

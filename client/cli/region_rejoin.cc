@@ -136,7 +136,8 @@ Exit ExplainKeptCopy(Context& context, const RejoinOrder& order) {
         continue;
       const std::string kept =
           absl::StrCat("the copy in region ", order.region,
-                       " has not diverged, so it stays; --force saves and replaces it");
+                       " has not diverged, so it stays; --force saves and replaces it. Writes that "
+                       "only this copy has then survive only in the saved files");
       if (table.comparison().differs_s() != 0) {
         return Report(context, {.outcome = Outcome::kRefused,
                                 .code = api::INVALID,

@@ -229,8 +229,9 @@ void AddStreamCommands(CLI::App& app, Context& context, Exit& exit) {
     exit = ShowConsumerGroups(context, given->table, given->group, given->by_shard);
   });
 
-  sub =
-      stream->add_subcommand("delete-group", "Delete the positions of a group that has no workers");
+  sub = stream->add_subcommand("delete-group",
+                               "Delete the positions of a group that has no workers; it forgets "
+                               "which records it has handled");
   sub->add_option("table", given->table, "The table")->required();
   sub->add_option("group", given->group, "The consumer group")->required();
   sub->callback([&, given] { exit = DeleteGroup(context, given->table, given->group); });

@@ -200,7 +200,8 @@ groups:
           description: >-
             The other replicas go on serving, but no second one of a group may fail. The node's log
             names the damage. Check the disk. Then replace the node's store: stop the node, move its
-            data folder away, and start it with an empty one at the same address.
+            data folder away, and start it with an empty one at the same address. Do that only
+            while all groups have leaders: otherwise this node may have the last copy of some writes.
 
       - alert: FastpathPoisonedEntry
         expr: sum by (job) (fastpath_replicas_poisoned) > 0

@@ -44,7 +44,7 @@ groups:
             A region has been absent for an hour, and {{ $labels.job }} keeps {{ $value | humanize }}
             tombstones of the table {{ $labels.table }} for it.
           description: >-
-            Each takes about 100 bytes, until the region returns or you remove it.
+            Each takes about 100 bytes, until the region returns or you remove it. A removal gives up its unsent writes.
             Follow "A region is absent" in the runbook.
 
       - alert: FastpathRegionClocksDiffer

@@ -14,7 +14,7 @@ groups:
           summary: The trigger's worker at {{ $labels.instance }} does not run, or keeps ending.
           description: >-
             Its log says why: journalctl -u 'fastpath-trigger@*'. If changes are missing, repair
-            their effects from the table, and start it once with --accept-gaps.
+            their effects from the table, and start it once with --accept-gaps: the handler never gets them.
 
       - alert: FastpathTriggerUnhealthy
         expr: avg_over_time(fastpath_trigger_healthy[10m]) < 0.5

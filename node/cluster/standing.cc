@@ -83,8 +83,8 @@ std::string Standing::WhyStopped() const {
       "this node does not serve: it has made a new, empty cluster at the address of a node of "
       "another cluster, ",
       env_.transport->foreign_calls().caller(),
-      ". If it has lost its disk, stop it, empty its data folder, and start it with --seed and the "
-      "peer addresses of that cluster. ",
+      ". If it has lost its disk, stop it, empty its data folder, which has no table, and start it "
+      "with --seed and the peer addresses of that cluster. ",
       kForeignAdvice);
 }
 

@@ -21,12 +21,14 @@ void MakeRegional(api::Table& table) {
 
 std::string NoteOnLeaving(const api::Table& table) {
   const api::Region* own = model::FindRegion(table.regions(), table.regions().own());
-  return absl::StrCat("table ", table.name(),
-                      table.restoring().empty()
-                          ? " is no longer global"
-                          : " had not finished joining, and stays hidden; delete it",
-                      ". In another region, run `fastpath region remove ", table.name(), " ",
-                      own == nullptr ? "REGION" : own->name(), " --force`");
+  return absl::StrCat(
+      "table ", table.name(),
+      table.restoring().empty() ? " is no longer global"
+                                : " had not finished joining, and stays hidden; delete it, which "
+                                  "loses only the unfinished copy",
+      ". In another region, run `fastpath region remove ", table.name(), " ",
+      own == nullptr ? "REGION" : own->name(),
+      " --force`. The writes that this region had not sent then never arrive there");
 }
 
 absl::Status LeaveInGroup(storage::SpaceId space, Remnant& remnant, storage::WriteBatch& batch) {

@@ -191,11 +191,14 @@ std::string ProblemOfLost(const std::string& own, const api::Map& map, const Led
   if (IsJoining(table)) return "this region's new copy is not complete yet";
   if (table.regions().diverged()) {
     return absl::StrCat("this region's copy has diverged. In a sound region, run `fastpath region ",
-                        "rejoin ", name, " ", own, "`");
+                        "rejoin ", name, " ", own,
+                        "`. That replaces the copy, and keeps its unsent writes only in files");
   }
   if (table.has_regions()) {
     return absl::StrCat("another region has removed this one, so its writes stay here. Run ",
-                        "`fastpath region remove ", name, " ", own, " --force` here");
+                        "`fastpath region remove ", name, " ", own,
+                        " --force` here. The table then keeps its items, but its unsent writes "
+                        "never reach the others");
   }
   return absl::StrCat("this region was a member, and now has no current copy. Add it again in ",
                       "another region, or run `fastpath region dismiss ", name, "` here");

@@ -198,8 +198,10 @@ class JoinPlan {
     if (!abandoned && (!IsOurJoin(survey_, table) || table.has_regions())) {
       return Refuse(api::TABLE_EXISTS, "region ", newcomer_, " has a table ", table.name(),
                     " already; a region joins empty, so ",
-                    IsOurJoin(survey_, table) ? "remove the region" : "delete that table",
-                    " first");
+                    IsOurJoin(survey_, table)
+                        ? "remove the region first"
+                        : "export the items that you need, and delete that table first. The "
+                          "deletion loses all its items: they are not merged");
     }
     if (table.state() == api::CREATING) return MemberStep::AwaitGroups(newcomer_);
     if (abandoned || !Fits(table)) return MemberStep::Delete(newcomer_, table);

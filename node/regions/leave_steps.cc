@@ -60,9 +60,10 @@ class LeavePlan {
   }
 
   static MemberStep RefuseForSilence(const std::string& problem) {
-    return MemberStep::Refuse(
-        api::TABLE_BUSY,
-        absl::StrCat(problem, "; a forced removal skips it, and does not wait for its writes"));
+    return MemberStep::Refuse(api::TABLE_BUSY,
+                              absl::StrCat(problem,
+                                           "; a forced removal skips it, and does not wait for its "
+                                           "writes: the unsent ones never arrive"));
   }
 
   bool IsUpgraded(const std::string& region) const {
@@ -117,8 +118,9 @@ class LeavePlan {
     if (!problem.empty()) return RefuseForSilence(problem);
     if (survey_.site(name_).cluster_id() == leaver_->cluster_id()) return std::nullopt;
     return MemberStep::Refuse(
-        api::INVALID, absl::StrCat("another cluster answers for region ", name_,
-                                   ", so its last writes cannot be fetched; force its removal"));
+        api::INVALID,
+        absl::StrCat("another cluster answers for region ", name_,
+                     ", so its last writes cannot be fetched; force its removal to give them up"));
   }
 
   // A copy that is half removed itself would take members for gone, and lose their last writes.
@@ -152,8 +154,10 @@ class LeavePlan {
     if (copy == &own_ && complete && survivors_.empty() && !own_.regions().leaving() &&
         !removal_.force) {
       return MemberStep::Refuse(
-          api::INVALID, absl::StrCat("the other regions no longer list region ", name_,
-                                     ", so its last writes cannot reach them; force its removal"));
+          api::INVALID,
+          absl::StrCat(
+              "the other regions no longer list region ", name_,
+              ", so its last writes cannot reach them; force its removal to give them up"));
     }
     return std::nullopt;
   }
@@ -189,7 +193,8 @@ class LeavePlan {
       if (region == name_ && removal_.delete_copy) continue;
       return MemberStep::Refuse(api::TABLE_BUSY,
                                 absl::StrCat(words, survey_.FullDisks(),
-                                             ". Make room, or remove it with --force --delete"));
+                                             ". Make room, or remove it with --force --delete, "
+                                             "which deletes its copy and loses its unsent writes"));
     }
     return std::nullopt;
   }
@@ -293,8 +298,10 @@ class LeavePlan {
     }
     if (removal_.delete_copy && left.space() != 0 && left.state() != api::DELETING) {
       return MemberStep::Refuse(
-          api::INVALID, absl::StrCat("region ", name_, " is no member of table ", own_.name(),
-                                     " now, so its table of that name stays; delete it there"));
+          api::INVALID,
+          absl::StrCat("region ", name_, " is no member of table ", own_.name(),
+                       " now, so its table of that name stays; delete it there only if you need "
+                       "none of its items, since it may have the only copy of them"));
     }
     // After the answer, the table takes writes and further changes again.
     for (const std::string& region : {name_, removal_.force ? name_ : survey_.own}) {

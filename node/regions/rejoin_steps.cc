@@ -12,6 +12,8 @@ namespace fastpath::node {
 namespace {
 
 constexpr uint64_t kSoundLag_ms = 2000;  // Such a link has just had its witnesses judged.
+constexpr char kForcedRejoin[] =
+    "; --force saves and replaces it. Its unsent writes then survive only in the saved files";
 
 class RejoinPlan {
  public:
@@ -79,7 +81,8 @@ class RejoinPlan {
 
   MemberStep RefuseOtherTable() const {
     return Refuse("table ", own_.name(), " of region ", name_,
-                  " is not shared with this region. Export and delete it there, and repeat this");
+                  " is not shared with this region. Export and delete it there, and repeat this. "
+                  "Its items then survive only in the export");
   }
 
   // A hidden table is the beginning of the new copy, or the rest of an older join.
@@ -89,7 +92,8 @@ class RejoinPlan {
     if (listed_ == nullptr) return abandoned ? MemberStep::Delete(name_, copy_) : MemberStep();
     if (survey_.TableOf(*listed_) != nullptr && !abandoned && !ShowsDivergence()) return {};
     if (survey_.site(name_).cluster_id() != listed_->cluster_id() && !rejoin_.force()) {
-      return Refuse("another cluster answers for region ", name_, "; --force gives up the old one");
+      return Refuse("another cluster answers for region ", name_,
+                    "; --force gives up the old one, and the writes that it has not sent");
     }
     return NextLeaveStep(survey_, {.region = name_, .force = true});
   }
@@ -97,16 +101,15 @@ class RejoinPlan {
   // Just after the region's start, the links may not have noticed its older disks yet.
   MemberStep KeepCopy() const {
     if (link_ == nullptr || survey_.CopyOf(*listed_) == nullptr) {
-      return Refuse("the copy in region ", name_, " is no member; --force saves and replaces it");
+      return Refuse("the copy in region ", name_, " is no member", kForcedRejoin);
     }
     if (IsJoining(copy_)) return {};
     const bool follows = link_->state() == api::LinkStatus::FOLLOWING &&
                          link_->buckets() > UINT16_MAX && link_->lag_ms() <= kSoundLag_ms;
     if (follows) return {};
-    const std::string words =
-        absl::StrCat("the copy in region ", name_, " is not known to have diverged, but ",
-                     link_->problem().empty() ? "its link has not caught up" : link_->problem(),
-                     "; --force saves and replaces it");
+    const std::string words = absl::StrCat(
+        "the copy in region ", name_, " is not known to have diverged, but ",
+        link_->problem().empty() ? "its link has not caught up" : link_->problem(), kForcedRejoin);
     const bool lasting = link_->state() == api::LinkStatus::REFUSED && !link_->unmarked();
     return lasting ? Refuse(words) : MemberStep{.kind = MemberStep::Kind::kWait, .words = words};
   }

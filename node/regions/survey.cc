@@ -38,10 +38,12 @@ void NoteParting(const RegionSurvey& survey, api::RegionResult::Copy& copy) {
   if (copy.link().state() != api::LinkStatus::REFUSED || own.leaving() || own.diverged()) return;
   if (copy.link().peer_diverged()) return;  // Its disks are from before it joined.
   const std::string remove = absl::StrCat("`fastpath region remove ", survey.table, " ");
-  absl::StrAppend(copy.mutable_link()->mutable_problem(),
-                  ". It no longer shares the table with this region, so their writes stay apart. ",
-                  "If this region was removed, take it out of the balancer, and run ", remove,
-                  survey.own, " --force` here. Otherwise run ", remove, copy.region().name(), "`");
+  absl::StrAppend(
+      copy.mutable_link()->mutable_problem(),
+      ". It no longer shares the table with this region, so their writes stay apart. ",
+      "If this region was removed, take it out of the balancer, and run ", remove, survey.own,
+      " --force` here. Otherwise run ", remove, copy.region().name(),
+      "`. Both tables keep their items, but the writes that they have not exchanged never arrive");
 }
 
 // A join depends on the newcomer's links, and its hidden table has no clients who would notice.
@@ -126,7 +128,8 @@ std::string RegionSurvey::ProblemOf(const api::Region& member) const {
 }
 
 std::string RegionSurvey::Divergence(const std::string& region) const {
-  return ProblemOfDiverged(table, region) + ", or force its removal";
+  return ProblemOfDiverged(table, region) +
+         ", or force its removal, after which those writes never arrive";
 }
 
 std::string RegionSurvey::FullDisks() const {

@@ -35,7 +35,9 @@ absl::Status CheckSuccession(const api::Membership& known, const api::Membership
 
 absl::Status CheckFirstMembers(const api::Table& table, const api::Map& map) {
   if (table.restoring() == model::kAbandonedJoin) {
-    return absl::InvalidArgumentError("the table is left over from an earlier join; delete it");
+    return absl::InvalidArgumentError(
+        "the table is left over from an earlier join; delete it, which loses only the unfinished "
+        "copy");
   }
   if (model::CountGlobalTables(map) >= model::kGlobalTablesLimit) {
     return absl::InvalidArgumentError(

@@ -22,7 +22,8 @@ bool IsCopyingAnew(const api::RegionResult::GlobalTable& table, const RegionCopy
 
 std::string ProblemOfDiverged(const std::string& table, const std::string& region) {
   return absl::StrCat("the copy in region ", region,
-                      " has diverged, as on older or cloned disks; run `fastpath region rejoin ",
+                      " has diverged, as on older or cloned disks; to replace it, and keep its "
+                      "unsent writes only in files, run `fastpath region rejoin ",
                       table, " ", region, "` in a sound region");
 }
 

@@ -45,6 +45,12 @@ add_test(NAME client_first_use COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURR
 set_tests_properties(client_commands client_at_rest client_first_use PROPERTIES TIMEOUT 300 LABELS "slow;rocksdb"
   ENVIRONMENT "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/support")
 fastpath_needs(client_first_use PROGRAMS fastpath-pair)
+if(FASTPATH_BENCH)
+  add_test(NAME client_namesakes COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/namesakes_test.py)
+  set_tests_properties(client_namesakes PROPERTIES TIMEOUT 300 LABELS "slow;rocksdb"
+    ENVIRONMENT "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/support")
+  fastpath_needs(client_namesakes PROGRAMS fastpath-bench)
+endif()
 add_test(NAME client_tunnels COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/tunnels_test.py)
 set_tests_properties(client_tunnels PROPERTIES TIMEOUT 300 LABELS "slow;rocksdb"
   ENVIRONMENT "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/tls")

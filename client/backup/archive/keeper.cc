@@ -182,7 +182,8 @@ std::vector<std::string> Keeper::Warnings() const {
   }
   for (const std::string& damage : leading_.damaged) {
     warnings.push_back(absl::StrCat(
-        "cannot read ", damage, ". Make the file readable, or move that archive's folder away"));
+        "cannot read ", damage,
+        ". Make the file readable, or move that archive's folder away, which gives up its times"));
   }
   return warnings;
 }

@@ -82,7 +82,8 @@ absl::StatusOr<FilesByKey> CountFilesAt(const Context& context,
     if (!counted.ok()) return counted.status();
     if (counted->empty()) {
       PrintNote("warning: " + place +
-                " has no files. Check that it is mounted before you delete a key");
+                " has no files. Check that it is mounted before you delete a key: files that need "
+                "a deleted key can never be read");
     }
     for (const auto& [name, files] : *counted) all[name] += files;
   }

@@ -79,11 +79,14 @@ Exit RunRestore(
     return kOk;
   }
   if (begun && !backup::DiscardsTables(status)) {
-    BackupFailed(status, ". " + repeat + " for the tables that are RESTORING, or delete them");
+    BackupFailed(status, ". " + repeat +
+                             " for the tables that are RESTORING, or delete them, which loses only "
+                             "their unfinished copies");
     return kUnknown;
   }
   return BackupFailed(status, absl::IsAlreadyExists(status)
-                                  ? ": delete it, or choose tables and names by --table NAME=NEW"
+                                  ? ": choose tables and names by --table NAME=NEW, or delete it, "
+                                    "which loses all its present items"
                                   : "");
 }
 

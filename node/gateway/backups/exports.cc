@@ -50,12 +50,12 @@ void AnswerExport(Task& task, const Jobs& jobs, const Job& job) {
 void AnswerBegunExport(Task& task, const Jobs& jobs, const Job& job) {
   const std::string bucket = task.Text("S3Bucket");
   if (IsStrayBucket(task.storage, bucket)) {
-    task.storage.warn_of_export(absl::StrCat("table ", job.table().name(),
-                                             " was exported, not encrypted, to ",
-                                             (task.storage.folder / "buckets" / bucket).string(),
-                                             ", since s3.buckets lacks the bucket ", bucket,
-                                             ". If that is a mistake, delete those files. List the "
-                                             "intended buckets in backup.allowed_buckets"));
+    task.storage.warn_of_export(
+        absl::StrCat("table ", job.table().name(), " was exported, not encrypted, to ",
+                     (task.storage.folder / "buckets" / bucket).string(),
+                     ", since s3.buckets lacks the bucket ", bucket,
+                     ". If that is a mistake, delete this export's files; the table keeps its "
+                     "items. List the intended buckets in backup.allowed_buckets"));
   }
   AnswerExport(task, jobs, job);
 }

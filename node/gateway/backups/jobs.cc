@@ -262,8 +262,9 @@ absl::StatusOr<std::vector<Job>> Jobs::ReadMany(
   if (skipped > 0) {
     backup::SetJobWarning(
         task_.cluster, listing,
-        absl::StrCat(listing, " leaves out ", skipped, " of its records: ", unreadable.message(),
-                     ". Make the file readable, or remove its folder"));
+        absl::StrCat(
+            listing, " leaves out ", skipped, " of its records: ", unreadable.message(),
+            ". Make the file readable, or remove its folder, which loses only that record"));
   } else if (all && status.ok()) {
     backup::SetJobWarning(task_.cluster, listing, "");
   }

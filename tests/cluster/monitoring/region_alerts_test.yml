@@ -57,7 +57,7 @@ tests:
             exp_annotations:
               summary: A region has been absent for an hour, and east keeps 3k tombstones of the table t for it.
               description: >-
-                Each takes about 100 bytes, until the region returns or you remove it.
+                Each takes about 100 bytes, until the region returns or you remove it. A removal gives up its unsent writes.
                 Follow "A region is absent" in the runbook.
 
   - name: a region that refuses counts as absent
