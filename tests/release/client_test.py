@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
 """A program written for a released C++ client works with today's client and node.
 
-usage: client_test.py BIN INSTALL_SCRIPT
+usage: client_test.py BIN INSTALL_SCRIPT SOURCE...
 
-The build compiles each release's program.cc. This test runs it, and checks that CMake's install script still names
-each header that it includes. A release with a pair.toml also gets PostgreSQL and a daemon.
+The build compiles each source, such as 2026-12-22/program.cc. This test runs it, and checks that CMake's install script still
+names each header that it includes. The program.cc of a release with a pair.toml also gets PostgreSQL and a daemon.
 """
 
 import pathlib
@@ -16,26 +16,27 @@ import sys
 sys.path.insert(1, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 from daemon import Daemon, start_postgres  # noqa: E402
 from node import Node, folder  # noqa: E402
-from recorded import releases  # noqa: E402
+from recorded import HERE  # noqa: E402
 
 
 def main():
     programs = pathlib.Path(sys.argv[1])
     installed = pathlib.Path(sys.argv[2]).read_text(encoding="utf-8")
-    for release in releases():
-        for header in re.findall(r'#include "((?:client|partition)/.*)"', (release / "program.cc").read_text(encoding="utf-8")):
+    for source in (HERE / name for name in sys.argv[3:]):
+        release, text = source.parent, source.read_text(encoding="utf-8").replace("<fastpath/client/", "<client/")
+        for header in re.findall(r'#include ["<]((?:client|partition|fastpath)/.*)[">]', text):
             assert f'/{header}"' in installed, f"{header} is no longer installed"
         with folder() as below:
             node = Node(programs, below / "node", "--groups=2")
-            command = [programs / f"release_program_{release.name}", node.endpoint]
-            if (release / "pair.toml").exists():
+            command = [programs / f"release_{source.stem}_{release.name}", node.endpoint]
+            if source.stem == "program" and (release / "pair.toml").exists():
                 with start_postgres(release, below) as postgres, Daemon(release, node, postgres) as daemon:
                     daemon.catch_up()
                     subprocess.run([*command, daemon.config], check=True)
             else:
                 subprocess.run(command, check=True)
             node.end(signal.SIGKILL)
-        print(f"{release.name}: program.cc")
+        print(f"{release.name}: {source.name}")
 
 
 if __name__ == "__main__":

@@ -5,7 +5,7 @@ usage: pair_test.py BIN
 
 After an upgrade, on the data of killed.tar.xz, the daemon must go on where it was, without copying a row. That also holds
 if all groups split before it starts. After a restore of backup.tar.xz beside another server, it must copy all rows in a new
-generation. pair.json says what else must hold.
+generation. pair.json says what else must hold, and barriers.txt how the release's clients ask for fresh reads.
 """
 
 import json
@@ -16,6 +16,7 @@ from typing import Any
 
 sys.path.insert(1, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 from daemon import Daemon, start_postgres  # noqa: E402
+from frames import Connection  # noqa: E402
 from node import TIMEOUT_S, Node, ask, eventually, folder  # noqa: E402
 from recorded import check_answer, check_metric, json_lines, lines_of, master_key_flags, releases, split_groups, unpack  # noqa: E402
 
@@ -52,12 +53,15 @@ def adopt_facts(node, postgres):
 def adopt(node, postgres):
     """Makes the new server stand for the recorded one, whose files are too large to keep.
 
-    Only the server's id, the position of its slot and the ids of its catalogue change in the state.
+    Only the server's id, the position of its slot and the ids of its catalogue change in the state. The server's log
+    and transaction ids are moved past the recorded ones.
     """
     state = state_of(node)
     confirmed = state[SLOT]["confirmed"]["S"]
     while postgres.run(f"SELECT pg_switch_wal() > '{confirmed}'") != "t":
         postgres.run("SELECT pg_logical_emit_message(true, '', '')")
+    for known in state[SLOT].get("known_before", {"M": {}})["M"].values():
+        postgres.run(f"DO $$ BEGIN WHILE pg_current_xact_id() < '{known['N']}' LOOP COMMIT; END LOOP; END $$")
     position = postgres.run(f"SELECT lsn FROM pg_create_logical_replication_slot('{SLOT}', 'pgoutput')")
     system = postgres.run("SELECT system_identifier FROM pg_control_system()")
     node.fastpath("item", "update", "fastpath_pair", "--key", json.dumps(SLOT), "--if-exists",
@@ -83,6 +87,16 @@ def check_fresh_read(node: Node, answer: dict[str, Any]) -> None:
     """A fresh read may fail on a busy machine, but the first one that succeeds must see the last commit."""
     check_answer(answer, eventually(lambda: f"a fresh read succeeds: {node.run(*answer['run'])}",
                                     lambda: (done := node.run(*answer["run"])).returncode == 0 and done))
+
+
+def check_command(daemon: Daemon, answer: dict[str, Any]) -> None:
+    """With "until", the command is repeated until it prints so many lines."""
+    def has_all_lines() -> bool:
+        return len(daemon.run(*answer["run"]).stdout.splitlines()) >= len(answer["prints"])
+
+    if answer.get("until"):
+        eventually(lambda: f"it prints {answer['prints']}: {daemon.run(*answer['run'])}", has_all_lines)
+    check_answer(answer, daemon.run(*answer["run"]))
 
 
 def check_names(release, daemon):
@@ -115,8 +129,12 @@ def check_upgrade(programs, release, expected, postgres, below, split=False):
             assert state_of(node)[f"{SLOT}/definition"]["mappings"] == definition["mappings"], "the same file counts as an edit"
         check_both_stores(node, postgres, daemon, expected)
         check_names(release, daemon)
+        if (release / "barriers.txt").exists():
+            connection = Connection(node, release / "schema.txt")
+            for frames in ("sign_in.txt", "barriers.txt"):
+                connection.check_file(release / frames)
         for answer in expected["commands"]:
-            check_answer(answer, daemon.run(*answer["run"]))
+            check_command(daemon, answer)
         for sql in expected["true_at_the_end"]:
             assert postgres.run(sql) == "t", sql
     node.end(signal.SIGKILL)

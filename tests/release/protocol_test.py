@@ -5,6 +5,7 @@ usage: protocol_test.py BIN
 
 Every message, field and enumerator of the release's schema.txt must be in today's partition/api.proto, unchanged.
 The frames of frames.txt go to a new node, and the release's schema decodes the replies.
+The bundles of bundles.txt go to its gateway.
 """
 
 import pathlib
@@ -12,6 +13,7 @@ import signal
 import sys
 
 sys.path.insert(1, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+from bundles import check_bundles  # noqa: E402
 from frames import Connection, parse, protoc  # noqa: E402
 from node import ROOT, Node, folder  # noqa: E402
 from recorded import releases  # noqa: E402
@@ -42,11 +44,12 @@ def main():
             declared = declared_in(release / "schema.txt", below)
             lost = declared - declared_in(ROOT / "partition/api.proto", below)
             assert not lost, f"changed in api.proto, or removed: {sorted(lost)}"
-            node = Node(pathlib.Path(sys.argv[1]), below / "node", "--groups=2")
+            node = Node(pathlib.Path(sys.argv[1]), below / "node", "--groups=2", "--insecure-no-auth")
             node.wait_for_cluster(1)
             frames = Connection(node, release / "schema.txt").check_file(release / "frames.txt")
+            bundles = check_bundles(node, release / "bundles.txt") if (release / "bundles.txt").exists() else 0
             node.end(signal.SIGKILL)
-        print(f"{release.name}: {len(declared)} declarations, {frames} frames")
+        print(f"{release.name}: {len(declared)} declarations, {frames} frames, {bundles} bundles")
 
 
 if __name__ == "__main__":

@@ -9,6 +9,7 @@ import pathlib
 import time
 
 import attempts
+import automatic_groups
 import crashed
 import dev_folder
 import mirrors
@@ -18,7 +19,8 @@ import trigger
 from node import folder
 from recorded import clock_at, pack, unpack
 
-SCENES = {scene.__name__: scene for scene in (transactions, mirrors, trigger, dev_folder, crashed, attempts, settings)}
+SCENES = {scene.__name__: scene for scene in (transactions, mirrors, trigger, dev_folder, crashed, attempts, settings,
+                                              automatic_groups)}
 
 
 def one_entry_a_line(value: object) -> str:

@@ -1,6 +1,7 @@
 """A pair, a mirror and a trigger that ran on the host "forgotten", and then with edited settings on the host "current".
 
-Today's programs must know that the first host's settings are outdated, and that the second one's are in force.
+Today's programs must know that the first host's settings are outdated, and that the second one's are in force. Since
+2027-01-02 they must also know the first host's settings as replaced ones if they start on a new host.
 """
 
 import contextlib
@@ -8,7 +9,7 @@ import json
 import os
 import pathlib
 import subprocess
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 from daemon import harness
 from mirrors import Mirror
@@ -17,7 +18,8 @@ from trigger import TABLE, Webhook, catch_up
 from unsigned import Json, start_node
 from worker import Worker
 
-HOSTS = {"forgotten": 100, "current": 200}  # Each host has its number in all its settings.
+HOSTS = {"forgotten": 100, "current": 200, "new": 100}  # Each host has its number in all its settings.
+RECORDED_HOSTS = ("forgotten", "current")
 PAIR_FILE = """
 [postgres]
 url = "host=127.0.0.1 dbname=postgres user=pair"
@@ -34,9 +36,9 @@ attributes = {{ words{number} = "words" }}
 """
 
 
-def each_host(node: Node) -> Iterator[str]:
+def each_host(node: Node, hosts: Iterable[str] = RECORDED_HOSTS) -> Iterator[str]:
     """A place is a host's name with a path, so both must be the same in every run."""
-    for host in HOSTS:
+    for host in hosts:
         node.variables.update(RELEASE_HOST=host, STATE_DIRECTORY="")
         with contextlib.chdir("/"):
             yield host
@@ -84,7 +86,7 @@ def record(programs: pathlib.Path, data: pathlib.Path) -> Json:
         daemon.communicate()
     postgres.stop()
     node.kill()
-    return {"outdated": "forgotten"}
+    return {"outdated": "forgotten", "waiting": ["new"]}
 
 
 def check(programs: pathlib.Path, data: pathlib.Path, expected: Json, clock: dict[str, str]) -> None:
@@ -99,5 +101,10 @@ def check(programs: pathlib.Path, data: pathlib.Path, expected: Json, clock: dic
             worker.wait_until("it stays out", lambda: "--filter" in worker.health()[1])
         else:
             catch_up(node, worker, "mail")
+        worker.stop()
+    for host in each_host(node, expected.get("waiting", [])):
+        assert "--rollback-after" in (said := run_mirror(mirror, host)), said
+        worker = start_trigger(node, webhook, host)
+        worker.wait_until("it waits", lambda: "waits" in worker.health()[1])
         worker.stop()
     node.kill()

@@ -80,7 +80,7 @@ offer_release() {
 
 # build_released: builds the released programs that the chosen suites run. release_splits and
 # hybrid_migrations need the clients of the last release before splits. fault_held_version, hybrid_fills and cluster_pod_upgrade need
-# the one with command version 25. everything, bench_year, fault_operations and hybrid_odd_rows need the last release,
+# the one with command version 25, and hybrid_odd_rows that with 26. everything, bench_year and fault_operations need the last release,
 # and the mixed suites the one in their names.
 build_released() {
   local tree=$root/.build/released-c603aa2 commit
@@ -94,13 +94,14 @@ build_released() {
     root=$tree with_tests=OFF build release fastpath fastpath-pair release_split_program
     export FASTPATH_RELEASED=$tree/.build/release/bin
   fi
-  for commit in d9b23a2 cda7e1d7 b807633f; do
+  for commit in d9b23a2 cda7e1d7 b807633f 0fc4505f; do
     if [[ ${suites[*]} == *mixed_$commit* ]] && unpack_release "$commit"; then
       root=$root/.build/released-$commit with_tests=OFF build release fastpathd
     fi
   done
   [[ ! ${suites[*]} =~ fault_held_version|hybrid_fills|cluster_pod_upgrade ]] || offer_release FASTPATH_RELEASE_25 cda7e1d7
-  [[ ! ${suites[*]} =~ everything|fault_operations|bench_year|hybrid_odd_rows ]] || offer_release FASTPATH_LAST_RELEASE b807633f
+  [[ ${suites[*]} != *hybrid_odd_rows* ]] || offer_release FASTPATH_RELEASE_26 b807633f
+  [[ ! ${suites[*]} =~ everything|fault_operations|bench_year ]] || offer_release FASTPATH_LAST_RELEASE 0fc4505f
   [[ -z ${FASTPATH_RELEASED:-} ]] || export FASTPATH_OLD_BIN=${FASTPATH_OLD_BIN:-$FASTPATH_RELEASED}
   [[ -z ${FASTPATH_LAST_RELEASE:-} ]] ||
     export FASTPATH_OLD_SERVER=${FASTPATH_OLD_SERVER:-$FASTPATH_LAST_RELEASE/fastpathd}

@@ -20,7 +20,7 @@ import seeded
 BEHIND = 'write_behind = { title = "title", body = "body" }\nwrite_every_ms = 50\n'
 NEW_ROW = "INSERT INTO @ VALUES (1, 'bob', 'untitled', 'empty');"
 REUSE = "DELETE FROM @ WHERE id = 1;" + NEW_ROW
-RELEASED = os.environ.get("FASTPATH_LAST_RELEASE")
+RELEASED = os.environ.get("FASTPATH_RELEASE_26")
 
 
 class Case(seeded.Case):
@@ -321,7 +321,7 @@ class UnfitKeys(Case):
 
 
 @unittest.skipUnless(RELEASED, pair.effort.ONLY_LONG)
-class LastRelease(Case):
+class OlderRelease(Case):
     """Its relay and its daemon know no terms. Today's client may be refused more often, but misses no row."""
 
     def check(self, name, programs):
