@@ -1,7 +1,7 @@
 """A pair, a mirror and a trigger that ran on the host "forgotten", and then with edited settings on the host "current".
 
 Today's programs must know that the first host's settings are outdated, and that the second one's are in force. Since
-2027-01-02 they must also know the first host's settings as replaced ones if they start on a new host.
+2027-01-02 the second host has had other settings before those. A mirror and a trigger that start with them on a new host must wait.
 """
 
 import contextlib
@@ -18,7 +18,7 @@ from trigger import TABLE, Webhook, catch_up
 from unsigned import Json, start_node
 from worker import Worker
 
-HOSTS = {"forgotten": 100, "current": 200, "new": 100}  # Each host has its number in all its settings.
+HOSTS = {"forgotten": 100, "current": 200, "new": 150}  # Each host has its number in all its settings.
 RECORDED_HOSTS = ("forgotten", "current")
 PAIR_FILE = """
 [postgres]
@@ -54,9 +54,9 @@ def start_pair(node: Node, host: str, postgres_port: int, *arguments: str) -> su
         env={**os.environ, **node.variables, "PGPORT": str(postgres_port)}, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
 
 
-def run_mirror(mirror: Mirror, host: str) -> str:
+def run_mirror(mirror: Mirror, host: str, number: int) -> str:
     """Returns its status after the takeover."""
-    worker = mirror.start(f"--write-units={HOSTS[host]}")
+    worker = mirror.start(f"--write-units={number}")
     worker.wait_until("it holds the lease", lambda: f"{host}/{worker.process.pid}" in str(mirror.status()))
     worker.wait_until("it follows", lambda: mirror.status()["state"] == "following")
     status = str(mirror.status())
@@ -64,8 +64,8 @@ def run_mirror(mirror: Mirror, host: str) -> str:
     return status
 
 
-def start_trigger(node: Node, webhook: Webhook, host: str) -> Worker:
-    return webhook.start_trigger(node, "mail", "--filter", json.dumps({"dynamodb": {"Keys": {"id": {"S": [str(HOSTS[host])]}}}}))
+def start_trigger(node: Node, webhook: Webhook, number: int) -> Worker:
+    return webhook.start_trigger(node, "mail", "--filter", json.dumps({"dynamodb": {"Keys": {"id": {"S": [str(number)]}}}}))
 
 
 def record(programs: pathlib.Path, data: pathlib.Path) -> Json:
@@ -76,10 +76,12 @@ def record(programs: pathlib.Path, data: pathlib.Path) -> Json:
     postgres.run("CREATE TABLE notes (id int PRIMARY KEY, words text)")
     for host in each_host(node):
         daemon = start_pair(node, host, postgres.port, "run")
-        run_mirror(mirror, host)
-        worker = start_trigger(node, webhook, host)
-        catch_up(node, worker, "mail")
-        worker.stop()
+        for number in (HOSTS["new"], HOSTS[host]) if host == "current" else (HOSTS[host],):
+            run_mirror(mirror, host, number)
+            worker = start_trigger(node, webhook, number)
+            worker.wait_until("it is healthy", lambda: worker.health()[0] == 200)
+            catch_up(node, worker, "mail")
+            worker.stop()
         waited = start_pair(node, host, postgres.port, "wait", f"--timeout={TIMEOUT_S}")
         assert waited.wait() == 0, waited.communicate()
         daemon.terminate()
@@ -94,17 +96,17 @@ def check(programs: pathlib.Path, data: pathlib.Path, expected: Json, clock: dic
     mirror, webhook, no_postgres = Mirror(node, TABLE), Webhook(), free_ports(1)
     for host in each_host(node):
         outdated = host == expected["outdated"]
-        for said in (start_pair(node, host, no_postgres, "status").communicate()[0], run_mirror(mirror, host)):
+        for said in (start_pair(node, host, no_postgres, "status").communicate()[0], run_mirror(mirror, host, HOSTS[host])):
             assert ("outdated" in said) == outdated, f"{host}: {said}"
-        worker = start_trigger(node, webhook, host)
+        worker = start_trigger(node, webhook, HOSTS[host])
         if outdated:
             worker.wait_until("it stays out", lambda: "--filter" in worker.health()[1])
         else:
             catch_up(node, worker, "mail")
         worker.stop()
     for host in each_host(node, expected.get("waiting", [])):
-        assert "--rollback-after" in (said := run_mirror(mirror, host)), said
-        worker = start_trigger(node, webhook, host)
+        assert "--rollback-after" in (said := run_mirror(mirror, host, HOSTS[host])), said
+        worker = start_trigger(node, webhook, HOSTS[host])
         worker.wait_until("it waits", lambda: "waits" in worker.health()[1])
         worker.stop()
     node.kill()
