@@ -11,7 +11,6 @@
 #include <fastpath/client/items.h>
 #include <fastpath/client/json.h>
 #include <fastpath/client/print.h>
-#include <fastpath/client/table.h>
 #include <fastpath/client/typed_read.h>
 #include <fastpath/client/values.h>
 #include <fastpath/repository.h>
@@ -32,6 +31,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "client/table.h"
 
 #define REQUIRE(...) RequireAt(__LINE__, static_cast<bool>(__VA_ARGS__), #__VA_ARGS__)
 // Gives the answer of a call that must succeed. Waits first if the call returns an operation.
