@@ -18,6 +18,9 @@ constexpr size_t kEnvelopeBytes = 128;
 // A patient core waits so long for the rest of a frame, and for a server that answers later
 // requests.
 constexpr Micros kStallPatience_us = 5'000'000;
+// A leader that owes an answer for a shorter time may only be far away or busy. Its group could not
+// have elected another one yet.
+constexpr Micros kLeaderSilence_us = 500'000;
 
 // Names that are not UTF-8 make a frame that no server can read.
 bool NamesTablesInUtf8(const api::Request& request, const requests::RequestTraits& traits) {
@@ -406,15 +409,18 @@ void Core::Wake(Op& op, Micros now) {
   }
 }
 
-// An operation too short for a second try leaves word for those after it.
+// An operation too short for a second try leaves word for those after it. The silence is that of
+// the link, so it adds up over many short operations, and any answer ends it.
 void Core::LeaveSilent(Op& op, Micros now) {
-  const bool sent = op.state == Op::State::kSent;
-  if (!(sent && op.link->heard_at < op.sent_at) && op.state != Op::State::kDial) return;
+  if (op.state != Op::State::kSent && op.state != Op::State::kDial) return;
+  Link& link = *op.link;
+  if (link.silent_since == 0) return;
+  const Micros silent = now - std::max(link.silent_since, link.part_at);
+  const Micros try_timeout = ToMicros(options_.try_timeout);
+  if (silent < std::min(kLeaderSilence_us, try_timeout)) return;
   if (op.routed) routing_.ForgetLeader(op.group, op.node);
   RefreshMap();
-  Link& link = *op.link;
-  const Micros silent = now - link.silent_since;
-  if (silent >= ToMicros(options_.try_timeout)) {
+  if (silent >= try_timeout) {
     links_.BreakSilent(link, absl::StrCat("no answer within ", silent / 1000, " ms"));
   }
 }

@@ -35,7 +35,7 @@ struct Link {
   Micros heard_at = 0;               // When the last frame arrived.
   Micros part_at = 0;  // When the last part of an unfinished frame arrived; 0: there is none.
   Micros answered_through = 0;    // The latest request that has its answer was sent then.
-  Micros silent_since = 0;        // The first dial or request since then; 0: none.
+  Micros silent_since = 0;        // An answer or a dial is due since then; 0: none is.
   std::vector<uint64_t> waiting;  // Operations to send once open.
   int probes = 0;                 // Since the last bytes arrived.
   Micros slow_until = 0;          // The node has asked to be avoided.

@@ -318,7 +318,9 @@ void Core::Send(Op& op, Link& link, Micros now) {
   }
   const bool brief = op.leader_first && op.tries == 1;
   SetWake(op, now + (brief ? kLeaderFirstTry_us : op.try_timeout << std::min(op.timeouts, 4)));
-  if (link.silent_since == 0) link.silent_since = now;
+  // A node that holds a long poll is not silent. A barrier's own limit leaves no time to tell.
+  const Micros due = now + (request.has_barrier() ? 0 : op.traits.serving.wait_us);
+  if (link.silent_since == 0 || due < link.silent_since) link.silent_since = due;
   request.SerializeToString(&frame_);
   link.channel->Send(frame_);
   if (frame_.capacity() > kKeptFrameBytes) std::string().swap(frame_);

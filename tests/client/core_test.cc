@@ -328,6 +328,78 @@ TEST_F(CoreTest, ASilentNodeIsLeftAlsoByOperationsTooShortForASecondTry) {
   EXPECT_EQ(world.seen.back().node, 2u);
 }
 
+// Calls that end before their answer. The parameter: they are stopped, or else their deadline
+// passes.
+class EarlyEndTest : public CoreTest, public ::testing::WithParamInterface<bool> {
+ protected:
+  static constexpr Micros kBrief = kSecond / 50;
+
+  void SetUp() override { ASSERT_EQ(End(Call(PutOf(key))).outcome, Outcome::kOk); }
+  void AnswerAfter(Micros delay) {
+    world.script = [this, delay](uint32_t node, const api::Request& request) {
+      api::Reply late = *world.Fine(node, request);
+      late.set_id(request.id());
+      world.At(world.Monotonic() + delay,
+               [this, node, late] { world.SendRaw(node, late.SerializeAsString()); });
+      return std::nullopt;
+    };
+  }
+  Outcome CallFor(Micros time, api::Request request, Target target = Target::Key()) {
+    const auto record = std::make_shared<CallRecord>();
+    std::shared_ptr<Ended> ended;
+    {
+      const Core::Recording recording(*core, record);
+      ended = Call(std::move(request), target, GetParam() ? 0 : time);
+    }
+    world.RunFor(time);
+    if (GetParam()) core->Cancel(*record);
+    world.RunFor(1);
+    return ended->answer.value().outcome;
+  }
+  // A new map would hide that the leader was forgotten.
+  void ExpectLeaderKept() {
+    EXPECT_EQ(core->routing().Group(1)->leader_node(), 1u);
+    EXPECT_EQ(world.maps_asked, 1);
+    EXPECT_EQ(world.node(1).dials, 1u);
+  }
+};
+INSTANTIATE_TEST_SUITE_P(Stopped, EarlyEndTest, ::testing::Bool());
+
+TEST_P(EarlyEndTest, AHealthyLeaderIsKept) {
+  AnswerAfter(5 * kBrief);
+  for (int i = 0; i < 200; ++i) ASSERT_EQ(CallFor(kBrief, PutOf(key)), Outcome::kUnknown);
+  ExpectLeaderKept();
+}
+
+TEST_P(EarlyEndTest, ALeaderThatHoldsALongPollIsKept) {
+  AnswerAfter(5 * kSecond);
+  api::Request poll;
+  poll.mutable_read_stream()->set_table("t");
+  poll.mutable_read_stream()->set_wait_ms(5000);
+  EXPECT_EQ(CallFor(3 * kSecond, poll, Target::Group(1)), Outcome::kRefused);
+  EXPECT_EQ(CallFor(kBrief, GetOf(key)), Outcome::kRefused);
+  ExpectLeaderKept();
+}
+
+TEST_P(EarlyEndTest, ALeaderThatIsStillDialledIsKept) {
+  for (auto& group : *world.map.mutable_groups()) group.set_leader_node(3);
+  Start({.endpoints = {"node1:1"}});
+  ASSERT_EQ(End(Call(PutOf(key), Target::Node(1))).outcome, Outcome::kOk);
+  const int maps = world.maps_asked;
+  EXPECT_EQ(CallFor(SimWorld::kWire / 2, GetOf(key)), Outcome::kRefused);
+  EXPECT_EQ(core->routing().Group(1)->leader_node(), 3u);
+  world.RunFor(kSecond);
+  EXPECT_EQ(world.maps_asked, maps);
+}
+
+TEST_P(EarlyEndTest, AFrozenLeaderIsLeftWithinASecond) {
+  world.node(1).silent = true;
+  for (auto& group : *world.map.mutable_groups()) group.set_leader_node(2);
+  for (Micros spent = 0; spent < kSecond; spent += kBrief) CallFor(kBrief, GetOf(key));
+  EXPECT_EQ(CallFor(kBrief, GetOf(key)), Outcome::kOk);
+  EXPECT_EQ(world.seen.back().node, 2u);
+}
+
 TEST_F(CoreTest, RequestsWithAChoiceAvoidASilentNodeUntilItAnswersAgain) {
   api::Request status;
   status.mutable_status();
