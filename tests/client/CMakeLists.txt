@@ -17,7 +17,7 @@ fastpath_test(client_transact transact_test.cc)
 fastpath_test_program(client_tests 0 client_test_server)
 fastpath_test(client_builders builders_test.cc)
 fastpath_test(client_text text_test.cc)
-fastpath_test(client_faces client_test.cc loop_test.cc)
+fastpath_test(client_faces client_test.cc exceptions_test.cc loop_test.cc)
 fastpath_test(client_limits limits_test.cc)
 # The label keeps it from the sanitizers, which support no new threads in the child of a program with threads.
 fastpath_test(client_fork fork_test.cc LABELS slow)

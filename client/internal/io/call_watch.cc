@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "client/fork.h"
+#include "client/internal/io/terminate.h"
 
 namespace fastpath::client::internal {
 
@@ -51,14 +52,16 @@ void CallWatch::Report(Outcome outcome, api::Code code) const noexcept {
   if (hook_ == nullptr) return;
   const LimitScope unlimited(nullptr);
   const auto duration = std::chrono::steady_clock::now() - began_;
-  (*hook_)({.operation = operation_,
-            .table = ended_.table,
-            .outcome = outcome,
-            .code = code,
-            .tries = ended_.tries,
-            .node = ended_.node,
-            .duration = std::chrono::duration_cast<std::chrono::microseconds>(duration),
-            .trace_id = trace_});
+  const CallReport report{
+      .operation = operation_,
+      .table = ended_.table,
+      .outcome = outcome,
+      .code = code,
+      .tries = ended_.tries,
+      .node = ended_.node,
+      .duration = std::chrono::duration_cast<std::chrono::microseconds>(duration),
+      .trace_id = trace_};
+  TerminateIfThrows([&] { (*hook_)(report); });
 }
 
 }  // namespace fastpath::client::internal

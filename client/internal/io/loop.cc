@@ -20,6 +20,7 @@
 #include "client/internal/io/fork_pause.h"
 #include "client/internal/io/key_watch.h"
 #include "client/internal/io/ports.h"
+#include "client/internal/io/terminate.h"
 #include "client/internal/io/tls/context.h"
 
 namespace fastpath::client::internal {
@@ -92,7 +93,7 @@ class AsioLoop : public Loop {
     std::unique_lock lock(mutex_);
     if (stopped_) {
       lock.unlock();
-      return job(nullptr, {});
+      return TerminateIfThrows([&] { job(nullptr, {}); });
     }
     queued_.push_back({std::move(job), nullptr});
     thread_wanted_ = true;
@@ -112,7 +113,7 @@ class AsioLoop : public Loop {
     if (runner_ == Runner::kNobody) {
       runner_ = Runner::kCaller;
       lock.unlock();
-      Run(&caller);
+      TerminateIfThrows([&] { Run(&caller); });
     } else {
       Alert(lock);
     }
@@ -162,6 +163,8 @@ class AsioLoop : public Loop {
     asio::post(io_, [this] { turn_came_ = true; });
   }
 
+  // The loop catches no exception, and is not `noexcept`. So one from a callback ends the process
+  // with its message, and a core dump has the stack of the throw.
   void RunThread() {
     loop_of_thread = this;
     do {
@@ -190,7 +193,7 @@ class AsioLoop : public Loop {
   }
 
   // Runs the loop until this thread leaves it. `self` is null on the client's thread.
-  void Run(const Caller* self) noexcept {
+  void Run(const Caller* self) {
     if (clock_.Monotonic() - left_at_ > kCatchUpAfter_us) io_.poll();
     for (;;) {
       // Jobs wait for the end of the turn only while other answers may add to their batch.

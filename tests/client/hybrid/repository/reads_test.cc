@@ -17,6 +17,14 @@ TEST(Reads, AThousandColdMissesCauseOneRead) {
   EXPECT_EQ(app.Calls(Store::kPostgres, "get"), 0);
 }
 
+TEST(Reads, AnExceptionOfTheObserverReachesTheCaller) {
+  Process app("notes");
+  const Key key = app.Insert("notes", 903);
+  app.After("fastpath get", [] { throw std::logic_error("the program's own words"); });
+  EXPECT_THROW(app.Read(key, "title"), std::logic_error);
+  EXPECT_THAT(app.Read(key, "title"), HasSubstr("first"));
+}
+
 TEST(Reads, TheStreamBustsEntriesAndNegativeEntries) {
   Process app("notes");
   const Key key("notes", 2);
