@@ -75,12 +75,14 @@ absl::StatusOr<Postgres> OverruleEnvironment(absl::StatusOr<Postgres> made) {
 }
 
 // The pair has time limits of its own. These settings are not among the connection's options,
-// because a server refuses options that it does not know, and the repository resets lock_timeout.
-std::string SqlAgainstTimeouts(const pg_conn* connection) {
-  const int major = PQserverVersion(connection) / 10'000;
-  return absl::StrCat(major >= 17 ? "SET transaction_timeout = 0; " : "",
-                      major >= 14 ? "SET idle_session_timeout = 0; " : "",
-                      "SET lock_timeout = 0; ");
+// because a server refuses options that it does not know, and the repository resets some of them.
+// The first statement is for the greeting itself, which has begun with the role's defaults.
+std::string SqlAgainstDefaults(const pg_conn* connection) {
+  std::string sql = "SET TRANSACTION ISOLATION LEVEL READ COMMITTED; SET lock_timeout = 0; ";
+  if (PQserverVersion(connection) >= 140'000) sql += "SET idle_session_timeout = 0; ";
+  for (const auto& [name, value] : AssumedSettings(connection))
+    absl::StrAppend(&sql, "SET ", name, " = '", value, "'; ");
+  return sql;
 }
 
 std::string ErrorText(const std::string& trying, const std::string& where, const std::string& state,
@@ -173,7 +175,14 @@ absl::StatusOr<Postgres> Postgres::ConnectPlainly() const {
   settings["options"] = "-c statement_timeout=0 -c client_min_messages=notice";
   const PostgresOptions options{
       .statement_limit = kGreetingLimit, .stop = stop_, .stop_token = stop_token_};
-  return Postgres(ConnectNow(settings), options).Greet(options, "connect");
+  absl::StatusOr<Postgres> made = Postgres(ConnectNow(settings), options).Greet(options, "connect");
+  if (!made.ok()) return made;
+  std::string sql;
+  for (const AssumedSetting& setting : AssumedSettings(raw()))
+    absl::StrAppend(&sql, "RESET ", setting.name, "; ");
+  if (const absl::StatusOr<Rows> reset = made->Query(sql, "connect"); !reset.ok())
+    return reset.status();
+  return made;
 }
 
 absl::StatusOr<Postgres> Postgres::Greet(const PostgresOptions& options,
@@ -185,7 +194,7 @@ absl::StatusOr<Postgres> Postgres::Greet(const PostgresOptions& options,
   const bool any_bytes = HasParameter(raw(), "server_encoding", "SQL_ASCII");
   const absl::StatusOr<Rows> session =
       Query(absl::StrCat(
-                SqlAgainstTimeouts(raw()), any_bytes ? "SET client_encoding = 'SQL_ASCII'; " : "",
+                SqlAgainstDefaults(raw()), any_bytes ? "SET client_encoding = 'SQL_ASCII'; " : "",
                 "SET jit = off; ",  // Compiling takes far longer than the pair's statements.
                 "SELECT pg_catalog.pg_backend_pid(), pg_catalog.pg_postmaster_start_time()"),
             trying, kGreetingLimit);

@@ -13,6 +13,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "client/fork.h"
 #include "client/names/look_up.h"
@@ -25,11 +26,9 @@ constexpr char kSettings[] =
     " -c datestyle=ISO -c intervalstyle=iso_8601 -c extra_float_digits=3 -c bytea_output=hex"
     " -c timezone=UTC -c row_security=off -c standard_conforming_strings=on"
     " -c idle_in_transaction_session_timeout=0 -c statement_timeout=0";
-// PostgreSQL's defaults, on which the statements rely. A role or a database may carry other values.
-constexpr char kAssumedDefaults[] =
-    " -c default_transaction_isolation=read\\ committed -c default_transaction_deferrable=off"
-    " -c array_nulls=on -c gin_fuzzy_search_limit=0 -c exit_on_error=off"
-    " -c default_table_access_method=heap -c client_min_messages=notice"
+// Other values would make the server send messages already while the session starts.
+constexpr char kQuietSettings[] =
+    " -c client_min_messages=notice"
     " -c debug_print_parse=off -c debug_print_rewritten=off -c debug_print_plan=off";
 // If the connection is dead, PostgreSQL frees the slot after this time.
 constexpr char kReplicationSettings[] = " -c wal_sender_timeout=10s";
@@ -73,6 +72,26 @@ absl::StatusOr<std::string> ReadPassword(const std::string& path) {
                      ": it must exist, and be readable by the user of this process"));
   }
   return std::string(absl::StripTrailingAsciiWhitespace(line));
+}
+
+// libpq ignores PGOPTIONS, since a connection always has options. An application must not lose the
+// isolation level that it has set there. A word ends at a space without a backslash.
+std::string IsolationInEnvironment() {
+  const char* const variable = std::getenv("PGOPTIONS");
+  const std::string all = variable == nullptr ? "" : variable;
+  std::string found;
+  for (size_t begin = 0, end = 0; begin < all.size(); begin = ++end) {
+    while (end < all.size() && !absl::ascii_isspace(static_cast<unsigned char>(all[end])))
+      end += all[end] == '\\' ? 2 : 1;
+    std::string word = all.substr(begin, end - begin);
+    if (word.starts_with("-c") || word.starts_with("--")) word.erase(0, 2);
+    const std::string plain = absl::StrReplaceAll(absl::AsciiStrToLower(word), {{"-", "_"}});
+    if (plain.starts_with("default_transaction_isolation=") ||
+        plain.starts_with("default_transaction_deferrable=")) {
+      absl::StrAppend(&found, " -c ", word);
+    }
+  }
+  return found;
 }
 
 pg_conn* CallWith(const Settings& settings, decltype(PQconnectdbParams)& connect) {
@@ -166,6 +185,17 @@ class LastHosts {
 
 }  // namespace
 
+std::vector<AssumedSetting> AssumedSettings(const pg_conn* connection) {
+  std::vector<AssumedSetting> assumed = {{"default_transaction_isolation", "read committed"},
+                                         {"default_transaction_deferrable", "off"},
+                                         {"array_nulls", "on"},
+                                         {"gin_fuzzy_search_limit", "0"},
+                                         {"exit_on_error", "off"},
+                                         {"default_table_access_method", "heap"}};
+  if (PQserverVersion(connection) >= 170'000) assumed.push_back({"transaction_timeout", "0"});
+  return assumed;
+}
+
 absl::StatusOr<Settings> SettingsFor(const PostgresOptions& options, Link link) {
   absl::StatusOr<Settings> settings = ParseUrl(options.url);
   if (!settings.ok()) return settings;
@@ -176,8 +206,9 @@ absl::StatusOr<Settings> SettingsFor(const PostgresOptions& options, Link link) 
   }
   (*settings)["application_name"] = "fastpath-pair";
   (*settings)["client_encoding"] = "UTF8";
+  settings->try_emplace("options", IsolationInEnvironment());
   (*settings)["options"] =
-      absl::StrCat(kServerKeepalives, (*settings)["options"], kSettings, kAssumedDefaults);
+      absl::StrCat(kServerKeepalives, (*settings)["options"], kSettings, kQuietSettings);
   if (link == Link::kReplication) {
     (*settings)["replication"] = "database";
     (*settings)["options"] += kReplicationSettings;
@@ -198,6 +229,8 @@ Settings SettingsLike(pg_conn* connection) {
   settings["port"] = PQport(connection);
   settings["password"] = PQpass(connection);
   settings["target_session_attrs"] = "any";
+  // A standby refuses a serializable statement, and a deferrable one may wait.
+  settings["options"] += " -c default_transaction_isolation=read\\ committed";
   settings.erase("replication");
   return settings;
 }

@@ -5,6 +5,7 @@
 
 #include <map>
 #include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "client/hybrid/postgres/postgres.h"
@@ -17,6 +18,14 @@ using Settings = std::map<std::string, std::string>;  // By libpq's keywords.
 // But the pair's processes and the right to replicate belong to the role that has logged in. Put
 // this before a statement that needs those, outside of a transaction.
 inline constexpr char kAsLoginRole[] = "SET LOCAL ROLE NONE; ";
+
+struct AssumedSetting {
+  const char* name;
+  const char* value;
+};
+// PostgreSQL's defaults, on which the pair's statements rely. A role or a database may carry other
+// values. They are set after connecting, so that RESET gives an application its own values back.
+std::vector<AssumedSetting> AssumedSettings(const pg_conn* connection);
 
 // The result has `target_session_attrs` only if the address has it.
 absl::StatusOr<Settings> SettingsFor(const PostgresOptions& options, Link link);

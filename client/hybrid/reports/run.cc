@@ -114,13 +114,13 @@ Expected<ReportResult> ResultOf(const absl::StatusOr<std::vector<Rows>>& steps, 
 }  // namespace
 
 Expected<ReportResult> ReportRun::OnPrimary(Pool& primary) const {
-  return ResultOf(primary.Read(StatementsOf(*this), kRunReport, until), rows_limit);
+  return ResultOf(Pool::Own(primary).Read(StatementsOf(*this), kRunReport, until), rows_limit);
 }
 
 Expected<ReportResult> ReportRun::OnReplica(Pool& replica, Pool& primary, Lsn after,
                                             std::chrono::milliseconds wait) const {
-  const auto committed = primary.Read({{ProgressSql("pg_current_wal_flush_lsn()")}},
-                                      "read the primary's position", until);
+  const auto committed = Pool::Own(primary).Read({{ProgressSql("pg_current_wal_flush_lsn()")}},
+                                                 "read the primary's position", until);
   if (!committed.ok()) return ErrorOf(committed.status());
   const Lsn needed = std::max(after, PositionIn(committed->front()));
   const std::string database(committed->front().text(0, 1));
@@ -128,7 +128,7 @@ Expected<ReportResult> ReportRun::OnReplica(Pool& replica, Pool& primary, Lsn af
   // One connection for all: the address may name several replicas.
   const Instant give_up = SteadyNow() + wait;
   const Instant answer_by = std::min(until, give_up + kReplicaAnswerLimit);
-  const absl::StatusOr<Pool::Loan> loan = replica.Take(answer_by);
+  const absl::StatusOr<Pool::Loan> loan = Pool::Own(replica).Take(answer_by);
   if (!loan.ok()) return Error{ErrorClass::kUnavailable, Words(loan.status())};
   for (;; SleepFor(kReplayPause)) {
     const auto replayed = (*loan)->Run({{ProgressSql("pg_last_wal_replay_lsn()")}},

@@ -7,6 +7,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "client/hybrid/postgres/settings.h"
 #include "client/trace.h"
 
 namespace fastpath::hybrid {
@@ -59,6 +60,8 @@ absl::StatusOr<Connection> Connection::Open(const PostgresOptions& options) {
   const auto rows = made.Run({{kSetUpSession, {}, false}}, "connect", SteadyNow() + kSetupLimit);
   if (!rows.ok()) return rows.status();
   made.server_run_ = rows->front().text(0, 0);
+  made.chosen_.resize(AssumedSettings(made.postgres_.raw()).size());
+  made.user_ = User::kApplication;
   return made;
 }
 
@@ -69,6 +72,35 @@ bool Connection::in_transaction() const {
 bool Connection::closed_by_server() const {
   pollfd socket{PQsocket(postgres_.raw()), POLLIN, 0};
   return poll(&socket, 1, 0) != 0;  // An idle connection gets data only before it is closed.
+}
+
+// They give the session the settings of `user_`. A transaction takes its isolation level when it
+// begins, so they are one of their own. If they fail, the server skips the statements after them.
+std::vector<Statement> Connection::HandoverStatements() const {
+  Statement set{"SELECT"};
+  for (const auto& [name, value] : AssumedSettings(postgres_.raw())) {
+    const std::string call = absl::StrCat("pg_catalog.set_config('", name, "', ");
+    if (user_ == User::kApplication) {
+      set.parameters.push_back(chosen_[set.parameters.size()]);
+      absl::StrAppend(&set.sql, " ", call, "$", set.parameters.size(), ", false),");
+    } else {  // Setting NULL returns the default.
+      absl::StrAppend(&set.sql, " nullif(pg_catalog.current_setting('", name, "'), ", call,
+                      "NULL, false)), ", call, "'", value, "', false),");
+    }
+  }
+  set.sql.pop_back();
+  return {{"BEGIN ISOLATION LEVEL READ COMMITTED"}, std::move(set), {"COMMIT"}};
+}
+
+void Connection::NoteHandover(const Rows& former) {
+  set_up_for_ = user_;
+  if (user_ == User::kApplication) return;
+  int column = 0;
+  for (std::optional<std::string>& value : chosen_) {
+    value.reset();
+    if (!former.null(0, column)) value = former.text(0, column);
+    column += 2;
+  }
 }
 
 bool Connection::Send(const Statement& statement, bool wanted, std::vector<Awaited>& awaited) {
@@ -110,9 +142,8 @@ absl::StatusOr<pg_result*> Connection::Next(const std::string& trying, Instant u
   }
 }
 
-absl::StatusOr<std::vector<Rows>> Connection::Receive(const std::vector<Awaited>& awaited,
-                                                      const std::string& trying, Instant until) {
-  std::vector<Rows> results;
+absl::Status Connection::Receive(const std::vector<Awaited>& awaited, const std::string& trying,
+                                 Instant until, std::vector<Rows>& results) {
   absl::Status refusal;
   // A null result ends each answer. The end of an implicit transaction can add one more error.
   for (size_t at = 0; at <= awaited.size() + 1;) {
@@ -126,8 +157,7 @@ absl::StatusOr<std::vector<Rows>> Connection::Receive(const std::vector<Awaited>
     const ExecStatusType status = PQresultStatus(*result);
     if (status == PGRES_PIPELINE_SYNC) {
       broken_ = false;
-      if (!refusal.ok()) return refusal;
-      return results;
+      return refusal;
     }
     if (status == PGRES_COPY_IN || status == PGRES_COPY_OUT) {
       return absl::InvalidArgumentError(absl::StrCat("cannot ", trying, ": COPY is not supported"));
@@ -155,18 +185,28 @@ absl::StatusOr<std::vector<Rows>> Connection::Run(const std::vector<Statement>& 
   broken_ = true;  // Until the last answer has come.
   std::vector<Awaited> awaited;
   bool sent = true;
+  const auto handover = user_ == set_up_for_ ? std::vector<Statement>() : HandoverStatements();
+  for (const Statement& statement : handover) sent = sent && Send(statement, true, awaited);
   for (size_t i = 0; i <= statements.size(); ++i) {
     if (traced && i == trace_at) sent = sent && Send(trace, false, awaited);
     if (i < statements.size()) sent = sent && SendInZone(statements[i], awaited);
   }
   if (!sent || PQpipelineSync(postgres_.raw()) != 1) return postgres_.Broken(trying);
-  absl::StatusOr<std::vector<Rows>> results = Receive(awaited, trying, until);
+  std::vector<Rows> results;
+  const absl::Status status = Receive(awaited, trying, until, results);
+  if (results.size() < handover.size()) {
+    broken_ = true;
+  } else if (!handover.empty()) {
+    NoteHandover(results[1]);
+    results.erase(results.begin(), results.begin() + std::ssize(handover));
+  }
   // A new connection helps after two refusals: ALTER TABLE has changed a prepared statement's
   // result, or the server has stopped taking writes.
-  const std::string state = SqlState(results.status());
+  const std::string state = SqlState(status);
   const char* const read_only = PQparameterStatus(postgres_.raw(), "default_transaction_read_only");
   broken_ |= state == "0A000" ||
              (state == "25006" && read_only != nullptr && std::string_view(read_only) == "on");
+  if (!status.ok()) return status;
   return results;
 }
 

@@ -1,6 +1,9 @@
 // A connection to PostgreSQL for an application's requests: statements have parameters, several
 // share one round trip, and nothing blocks past the deadline. Errors are those of postgres.h.
 //
+// The application's statements get the isolation level and the deferrability that the server, the
+// database, the role or the address gives them (client/hybrid/REPOSITORY.md "Your own SQL").
+//
 // Statements carry the trace id of the thread's client::TraceScope: in `application_name`, for the
 // server's log, and in the setting `fastpath.trace`, for triggers.
 //
@@ -44,6 +47,10 @@ class Connection {
   const std::string& server_run() const { return server_run_; }
 
  private:
+  friend class Pool;
+  // Whose statements run. The repository's need AssumedSettings (postgres/settings.h).
+  enum class User { kApplication, kRepository };
+
   // An answer that the server owes.
   struct Awaited {
     const std::string* prepares = nullptr;  // The text of the statement that is being prepared.
@@ -52,10 +59,13 @@ class Connection {
   };
 
   explicit Connection(Postgres postgres) : postgres_(std::move(postgres)) {}
+  std::vector<Statement> HandoverStatements() const;
+  void NoteHandover(const Rows& former);
   bool Send(const Statement& statement, bool wanted, std::vector<Awaited>& awaited);
   bool SendInZone(const Statement& statement, std::vector<Awaited>& awaited);
-  absl::StatusOr<std::vector<Rows>> Receive(const std::vector<Awaited>& awaited,
-                                            const std::string& trying, Instant until);
+  // `results` also gets the rows that came before an error.
+  absl::Status Receive(const std::vector<Awaited>& awaited, const std::string& trying,
+                       Instant until, std::vector<Rows>& results);
   absl::StatusOr<pg_result*> Next(const std::string& trying, Instant until);
 
   Postgres postgres_;
@@ -64,6 +74,10 @@ class Connection {
   std::string server_run_;
   Instant opened_ = SteadyNow();
   bool broken_ = false;
+  User user_ = User::kRepository;
+  User set_up_for_ = User::kRepository;  // The session has this user's settings.
+  // The values that the application has SET for AssumedSettings. Nullopt: its default.
+  std::vector<std::optional<std::string>> chosen_;
 };
 
 }  // namespace fastpath::hybrid

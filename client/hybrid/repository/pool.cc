@@ -38,7 +38,29 @@ Pool::~Pool() {
   if (process_.inherited()) client::internal::Abandon(opener_, demand_, idle_, waiters_);
 }
 
-absl::StatusOr<Pool::Loan> Pool::Take(Instant until) {
+absl::StatusOr<Pool::Loan> Pool::Take(Instant until) { return TakeFor(User::kApplication, until); }
+
+absl::StatusOr<std::vector<Rows>> Pool::Read(const std::vector<Statement>& statements,
+                                             const std::string& trying, Instant until) {
+  return ReadFor(User::kApplication, statements, trying, until);
+}
+
+absl::StatusOr<Pool::Loan> Pool::Own::Take(Instant until) const {
+  return pool_.TakeFor(User::kRepository, until);
+}
+
+absl::StatusOr<std::vector<Rows>> Pool::Own::Read(const std::vector<Statement>& statements,
+                                                  const std::string& trying, Instant until) const {
+  return pool_.ReadFor(User::kRepository, statements, trying, until);
+}
+
+absl::StatusOr<Pool::Loan> Pool::TakeFor(User user, Instant until) {
+  absl::StatusOr<Loan> loan = TakeAny(until);
+  if (loan.ok()) (*loan)->user_ = user;
+  return loan;
+}
+
+absl::StatusOr<Pool::Loan> Pool::TakeAny(Instant until) {
   if (process_.inherited()) return absl::FailedPreconditionError(client::internal::kUsedAfterFork);
   if (SteadyNow() >= until) return absl::DeadlineExceededError("the deadline has passed");
   std::unique_lock lock(mutex_);
@@ -67,10 +89,10 @@ absl::StatusOr<Pool::Loan> Pool::Take(Instant until) {
       "no connection to PostgreSQL before the deadline: ", busy_, " of ", limit_, " are in use"));
 }
 
-absl::StatusOr<std::vector<Rows>> Pool::Read(const std::vector<Statement>& statements,
-                                             const std::string& trying, Instant until) {
+absl::StatusOr<std::vector<Rows>> Pool::ReadFor(User user, const std::vector<Statement>& statements,
+                                                const std::string& trying, Instant until) {
   for (bool last = false;; last = true) {
-    const absl::StatusOr<Loan> loan = Take(until);
+    const absl::StatusOr<Loan> loan = TakeFor(user, until);
     if (!loan.ok()) return loan.status();
     absl::StatusOr<std::vector<Rows>> rows = (*loan)->Run(statements, trying, until);
     if (last || !(*loan)->broken() || SteadyNow() >= until) return rows;

@@ -58,10 +58,29 @@ class Pool {
   };
   Usage usage() const;
 
+  // The same pool for the repository's own statements. They run at READ COMMITTED, whatever the
+  // application's defaults are. Programs do not use it.
+  class Own {
+   public:
+    explicit Own(Pool& pool) : pool_(pool) {}
+    absl::StatusOr<Loan> Take(Instant until) const;
+    absl::StatusOr<std::vector<Rows>> Read(const std::vector<Statement>& statements,
+                                           const std::string& trying, Instant until) const;
+    Usage usage() const { return pool_.usage(); }
+
+   private:
+    Pool& pool_;
+  };
+
  private:
+  using User = Connection::User;
   struct Waiter;
   // It hides the class Worker, whose name would clash in programs that use this namespace.
   struct Opener;
+  absl::StatusOr<Loan> TakeAny(Instant until);
+  absl::StatusOr<Loan> TakeFor(User user, Instant until);
+  absl::StatusOr<std::vector<Rows>> ReadFor(User user, const std::vector<Statement>& statements,
+                                            const std::string& trying, Instant until);
   void OpenOnDemand(const std::stop_token& stop);
   void Return(std::unique_ptr<Connection> connection, Instant until);
   void OfferLocked(std::unique_ptr<Connection> connection);

@@ -201,7 +201,8 @@ class ReportsTest(unittest.TestCase):
     def test_a_replica_serves_unless_it_lags_or_is_down(self):
         replica = Postgres(world.folder / "replica", next(world.ports), primary=postgres)
         self.addCleanup(replica.stop)
-        url = f"host=127.0.0.1 port={replica.port} user=pair dbname="
+        # A standby refuses every statement at this level.
+        url = f"host=127.0.0.1 port={replica.port} user=pair options=-cdefault_transaction_isolation=serializable dbname="
         either, only = Runner(self, url + "postgres"), Runner(self, url + "postgres", "replica-only")
         eventually("the replica serves", lambda: either.run(TOTAL, max_age_ms=0)["replica"])
         either.follows(TOTAL, RAISE)

@@ -251,7 +251,7 @@ std::string Repository::MetricsText() const {
 }
 
 client::Client& Repository::fastpath() { return impl_->stores.fastpath; }
-Pool& Repository::pool() { return impl_->stores.pool; }
+Pool& Repository::pool() { return impl_->stores.application_pool; }
 Metrics& Repository::metrics() { return impl_->stores.metrics; }
 const PairConfig& Repository::config() const { return impl_->stores.config; }
 const RepositoryOptions& Repository::options() const { return impl_->stores.options; }

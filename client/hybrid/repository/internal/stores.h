@@ -22,7 +22,8 @@ struct Stores {
   // Streams always wait for an answer. On a client of their own, they leave `fastpath` idle, so
   // that a lone caller does its own I/O. Absent: they use `fastpath` too.
   std::optional<client::Client> streams;
-  Pool pool{postgres, options.connections};
+  Pool application_pool{postgres, options.connections};
+  Pool::Own pool{application_pool};
 
   Cache entities{options.entity_cache_bytes};
   Cache queries{options.query_cache_bytes};

@@ -133,17 +133,5 @@ TEST_F(Defects, AFailedSecondWriteLeavesTheItemOldForEver) {
   EXPECT_EQ(ours_.Get(24).Text("title"), "during");
 }
 
-TEST(RoleSettingsTest, TheRepositoryKeepsOnlyTheLockTimeout) {
-  Process admin("notes");
-  for (const std::string setting : {"lock_timeout = '1h'", "idle_session_timeout = '1h'",
-                                    "default_transaction_isolation = serializable"})
-    admin.Sql("ALTER DATABASE postgres SET " + setting);
-  Process app("notes");
-  EXPECT_EQ(app.Sql("SHOW lock_timeout"), "1h");
-  EXPECT_EQ(app.Sql("SHOW idle_session_timeout"), "0");
-  EXPECT_EQ(app.Sql("SHOW transaction_isolation"), "read committed");
-  admin.Sql("ALTER DATABASE postgres RESET ALL");
-}
-
 }  // namespace
 }  // namespace fastpath::hybrid
