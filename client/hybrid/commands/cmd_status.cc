@@ -33,10 +33,13 @@ Exit RunStatus(const StatusCommand& command) {
 void AddStatus(CLI::App& app, Exit& exit) {
   const auto command = std::make_shared<StatusCommand>();
   CLI::App* const added = app.add_subcommand(
-      "status", "Show each mapping's state, progress, lag, last verification and last error");
+      "status",
+      "Show each mapping's state, lag and last error, and the rows that PostgreSQL refused");
   AddConfigOption(*added, command->config);
   added->add_flag("--json", command->json, "Print one JSON object");
-  added->footer("Exit codes: 0 all is well; 1 items may be wrong, or there is a warning; 2 usage");
+  added->footer(
+      "Exit codes: 0 the items follow their rows; 1 items may be wrong, or there is a warning; "
+      "2 usage. Refused rows change only the exit code of `owed`");
   added->callback([command, &exit] { exit = RunStatus(*command); });
 }
 

@@ -175,9 +175,9 @@ bool Daemon::TakeChangedFile() {
 
 void Daemon::StartConsolidator() {
   consolidator_.reset();
-  consolidator_ =
-      std::make_unique<Consolidator>(options_.config, *client_, owed_, counters_.deletions,
-                                     [this] { return claimed_ && holder_->held(); });
+  consolidator_ = std::make_unique<Consolidator>(
+      options_.config, *client_, owed_, counters_.deletions,
+      [this] { return claimed_ && holder_->held(); }, &counters_.notices);
 }
 
 // Ok: try again.

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/time/time.h"
+#include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/postgres/times.h"
 #include "client/hybrid/projector/health.h"
 #include "client/hybrid/projector/notes.h"
@@ -24,6 +25,7 @@ namespace {
 
 constexpr int64_t kBulletinAgeLimitS = 20;
 constexpr std::chrono::seconds kNextBulletinLimit{1};
+constexpr size_t kRefusedRowsShown = 10;  // For each table.
 
 std::string StateOf(const std::optional<MappingRecord>& record) {
   if (!record) return "new";
@@ -146,6 +148,66 @@ std::optional<Notices::Error> ErrorOf(const Bulletin& bulletin, const std::strin
   return found == bulletin.errors.end() ? std::nullopt : std::optional(found->second);
 }
 
+// It stops asking at the first failure, since each table could take a whole deadline.
+absl::Status ReadOwing(client::Client& client, const PairConfig& config, PairStatus& status) {
+  const absl::StatusOr<std::vector<api::Table>> tables = TablesThatMayOwe(client, config.mappings);
+  if (!tables.ok()) return tables.status();
+  absl::Status failure;
+  for (const api::Table& table : *tables) {
+    OwingTable& owing = status.owing.emplace_back(OwingTable{table});
+    owing.error = ErrorOf(status.bulletin, WriteBehindTopic(table.name()));
+    if (!failure.ok()) continue;
+    const auto backlog = SampleRefused(client, table.name(), kRefusedRowsShown, owing.refused);
+    if (backlog.ok()) owing.backlog = *backlog;
+    failure = backlog.status();
+  }
+  return failure;
+}
+
+client::Item KeyItemOf(const api::Table& table, const client::Key& key) {
+  client::Item item;
+  item.Set(table.partition_key().name(), key.partition);
+  if (key.sort) item.Set(table.sort_key().name(), *key.sort);
+  return item;
+}
+
+std::string OwingLines(const OwingTable& owing) {
+  const uint64_t refused = owing.backlog ? owing.backlog->aside : 0;
+  if (refused == 0 && owing.refused.empty() && !owing.error) return "";
+  std::string text = absl::StrCat("\nwrite-behind of ", owing.table.name(), ":");
+  if (owing.backlog) {
+    absl::StrAppend(&text, " ", owing.backlog->waiting, " waiting, ", refused,
+                    " refused by PostgreSQL");
+  }
+  text += "\n";
+  for (const RefusedRow& row : owing.refused) {
+    model::JsonWriter key;
+    key.Item(KeyItemOf(owing.table, row.key), model::Dialect::kPlain);
+    absl::StrAppend(&text, "  ", key.Take(), " is refused: ", Printable(row.reason), "\n");
+  }
+  if (refused > owing.refused.size()) {
+    absl::StrAppend(&text, "  and ", refused - owing.refused.size(),
+                    " more; `fastpath-pair owed` lists all\n");
+  }
+  if (owing.error) absl::StrAppend(&text, "  ", ErrorLine(*owing.error));
+  return text;
+}
+
+void AddOwing(model::JsonWriter& json, const OwingTable& owing) {
+  const Backlog backlog = owing.backlog.value_or(Backlog());
+  json.BeginObject().Name("table").String(owing.table.name());
+  AddNumber(json, "waiting", owing.backlog.has_value(), backlog.waiting);
+  AddNumber(json, "refused", owing.backlog.has_value(), backlog.aside);
+  json.Name("refused_rows").BeginArray();
+  for (const RefusedRow& row : owing.refused) {
+    json.BeginObject().Name("key").Item(KeyItemOf(owing.table, row.key), model::Dialect::kTyped);
+    json.Name("refusal").String(row.reason).EndObject();
+  }
+  json.EndArray();
+  AddError(json, owing.error);
+  json.EndObject();
+}
+
 }  // namespace
 
 bool PairStatus::healthy() const {
@@ -182,6 +244,7 @@ absl::StatusOr<PairStatus> ReadPairStatus(client::Client& client, const PairConf
                                ErrorOf(status.bulletin, names[i]),
                                config.mappings[i].atomic && !led});
   }
+  status.owing_unread = Words(ReadOwing(client, config, status));
   return status;
 }
 
@@ -205,6 +268,11 @@ std::string TextOf(const PairStatus& status) {
     text += "\n";
     if (mapping.error)
       absl::StrAppendFormat(&text, "%*s  %s", width, "", ErrorLine(*mapping.error));
+  }
+  for (const OwingTable& owing : status.owing) text += OwingLines(owing);
+  if (!status.owing_unread.empty()) {
+    absl::StrAppend(
+        &text, "\nit is unknown whether PostgreSQL has refused rows: ", status.owing_unread, "\n");
   }
   return text;
 }
@@ -233,7 +301,10 @@ std::string JsonOf(const PairStatus& status) {
     AddError(json, mapping.error);
     json.EndObject();
   }
-  return json.EndArray().EndObject().Take() + "\n";
+  json.EndArray().Name("write_behind").BeginArray();
+  for (const OwingTable& owing : status.owing) AddOwing(json, owing);
+  json.EndArray().Name("write_behind_unread").String(status.owing_unread);
+  return json.EndObject().Take() + "\n";
 }
 
 }  // namespace fastpath::hybrid

@@ -1,5 +1,6 @@
-// `fastpath-pair status`: reads the pair's records and the active daemon's bulletin from Fastpath,
-// and words them for people or as JSON. client/hybrid/OPERATING.md explains the fields.
+// `fastpath-pair status`: reads the pair's records, its refused rows and the active daemon's
+// bulletin from Fastpath, and words them for people or as JSON. client/hybrid/OPERATING.md explains
+// the fields.
 //
 // Threads: any; ReadPairStatus blocks.
 #pragma once
@@ -14,6 +15,7 @@
 #include "client/hybrid/mapping/pair_config.h"
 #include "client/hybrid/projector/bulletin.h"
 #include "client/hybrid/state/records.h"
+#include "client/hybrid/write_behind/backlog.h"
 
 namespace fastpath::hybrid {
 
@@ -26,11 +28,22 @@ struct MappingStatus {
   bool atomic = false;  // The mapping asks for it. It holds only while the record is `whole`.
 };
 
+// A table of Fastpath that is or was written behind.
+struct OwingTable {
+  api::Table table;
+  std::optional<Backlog> backlog = {};   // Absent: it was not read.
+  std::vector<RefusedRow> refused = {};  // Some of those that the backlog counts.
+  std::optional<Notices::Error> error = {};
+};
+
 struct PairStatus {
   std::string pair;
   std::string active;  // Describes the active daemon. Empty: there is none.
   Bulletin bulletin;   // Not `following` without fresh news from an active daemon.
   std::vector<MappingStatus> mappings;
+  // These two do not count for `healthy`, which is about the items.
+  std::vector<OwingTable> owing;
+  std::string owing_unread;  // Why `owing` is incomplete. Empty: it is complete.
 
   bool healthy() const;
 };

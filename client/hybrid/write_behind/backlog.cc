@@ -11,6 +11,11 @@
 #include "client/walk/blocking_walk.h"
 
 namespace fastpath::hybrid {
+namespace {
+
+constexpr int kSamplePagesLimit = 100;  // Beyond the first page of each group.
+
+}  // namespace
 
 api::WriteBehind WriteBehindOf(const BoundMapping& mapping, Led led) {
   std::vector<std::string> names = mapping.mapping().drafts_of_table;
@@ -70,6 +75,31 @@ absl::StatusOr<Backlog> ReadBacklog(
 absl::StatusOr<Backlog> CountBacklog(client::Client& client, const std::string& table) {
   return ReadBacklog(client, table, api::ReadOwedRequest::COUNT_ONLY,
                      [](uint32_t, const client::OwedPage&) { return absl::OkStatus(); });
+}
+
+absl::StatusOr<Backlog> SampleRefused(client::Client& client, const std::string& table,
+                                      size_t limit, std::vector<RefusedRow>& rows) {
+  Backlog backlog;
+  int pages_left = kSamplePagesLimit;
+  client::BlockingWalk walk(client);
+  while (const std::optional<WalkStep> step = walk.Next()) {
+    client::OwedOptions options;
+    options.Rows(rows.size() < limit ? api::ReadOwedRequest::ASIDE
+                                     : api::ReadOwedRequest::COUNT_ONLY);
+    client::Result<client::OwedPage> page =
+        client.ReadOwed(table, step->range.group, options.After(step->after).FollowSplits()).Wait();
+    if (page.ok() && !page->after.empty() &&
+        (rows.size() + page->rows.size() >= limit || --pages_left < 0)) {
+      page->after.clear();
+    }
+    if (!walk.Advance(*step, page)) continue;
+    for (const client::OwedRow& row : page->rows) {
+      if (rows.size() < limit) rows.push_back({row.key, row.refusal});
+    }
+    if (page->after.empty()) backlog.Add(*page);
+  }
+  if (walk.failure()) return ToStatus(*walk.failure(), absl::StrCat("read what ", table, " owes"));
+  return backlog;
 }
 
 absl::StatusOr<Backlog> DrainBacklog(client::Client& client, const std::string& table,

@@ -40,6 +40,18 @@ absl::StatusOr<Backlog> ReadBacklog(
     absl::FunctionRef<absl::Status(uint32_t group, const client::OwedPage&)> visit);
 absl::StatusOr<Backlog> CountBacklog(client::Client& client, const std::string& table);
 
+// The name of a table's last error of write-behind among the daemon's notices. No mapping has it.
+inline std::string WriteBehindTopic(const std::string& table) { return "write_behind:" + table; }
+
+struct RefusedRow {
+  client::Key key;
+  std::string reason;
+};
+// Counts like CountBacklog, and adds up to `limit` of the rows that are set aside to `rows`. It may
+// miss some of them among very many waiting rows.
+absl::StatusOr<Backlog> SampleRefused(client::Client& client, const std::string& table,
+                                      size_t limit, std::vector<RefusedRow>& rows);
+
 // Waits until the daemon has written or set aside every change that was acknowledged before the
 // call. PostgreSQL has them all only if the result's `aside` is 0. Writes may go on meanwhile.
 // DeadlineExceeded says how many rows are left; Cancelled: a stop was requested.

@@ -27,11 +27,12 @@ constexpr int kPassMapsLimit = 20;
 }  // namespace
 
 Consolidator::Consolidator(const PairConfig& config, client::Client& client, OwedMetrics& metrics,
-                           OpenDeletions& deletions, std::function<bool()> active)
+                           OpenDeletions& deletions, std::function<bool()> active, Notices* notices)
     : active_(std::move(active)),
       mappings_(config.mappings),
       client_(client),
       metrics_(metrics),
+      notices_(notices),
       options_{.url = config.postgres.url,
                .password_file = config.postgres.password_file,
                .stop_token = stop_.get_token(),
@@ -179,6 +180,7 @@ void Consolidator::Log(Schedule& table, const char* event, const absl::Status& s
   if (status.ok() || stop_.stop_requested() || Clock::now() - table.logged < kLogErrorsEvery)
     return;
   table.logged = Clock::now();
+  if (notices_ != nullptr) notices_->Fail(WriteBehindTopic(table.feed.table()), Words(status));
   spdlog::error("{} table={} reason=\"{}\"", event, table.feed.table(), Words(status));
 }
 

@@ -17,6 +17,7 @@
 #include <string>
 #include <vector>
 
+#include "client/hybrid/projector/notices.h"
 #include "client/hybrid/workers/turns.h"
 #include "client/hybrid/workers/worker.h"
 #include "client/hybrid/write_behind/draft_gate.h"
@@ -27,9 +28,9 @@ namespace fastpath::hybrid {
 
 class Consolidator {
  public:
-  // Works while `active` returns true.
+  // Works while `active` returns true. `notices` gets each table's last error.
   Consolidator(const PairConfig& config, client::Client& client, OwedMetrics& metrics,
-               OpenDeletions& deletions, std::function<bool()> active);
+               OpenDeletions& deletions, std::function<bool()> active, Notices* notices = nullptr);
 
  private:
   using Clock = std::chrono::steady_clock;
@@ -84,6 +85,7 @@ class Consolidator {
   std::stop_source stop_;
   client::Client& client_;
   OwedMetrics& metrics_;
+  Notices* const notices_;  // May be null.
   const PostgresOptions options_;
   DraftGate gate_;
   std::deque<Schedule> tables_;

@@ -58,6 +58,11 @@ class WriteBehind(drafts.Case):
         *rows, _ = map(json.loads, self.daemon.run("owed", "--json", *options).stdout.splitlines())
         return {next(iter(row["key"]["id"].values())): row for row in rows}
 
+    def status(self):
+        """What `status` says of the table's write-behind."""
+        (table,) = json.loads(self.daemon.run("status", "--json").stdout)["write_behind"]
+        return table
+
     def metric(self, name):
         with urllib.request.urlopen(f"http://127.0.0.1:{self.port}/metrics") as page:
             samples = dict(line.rsplit(" ", 1) for line in page.read().decode().splitlines())
@@ -281,6 +286,7 @@ class WriteBehind(drafts.Case):
         self.assertEqual(self.sql("SELECT count(*), count(body) FROM strict"), "39|34")
         self.assertEqual(self.daemon.run("owed").returncode, 1)
         pair.eventually("the metric counts them", lambda: self.metric("owed_rows_set_aside") == len(bad))
+        self.assertCountEqual(self.status()["refused_rows"], [{name: row[name] for name in ("key", "refusal")} for row in aside.values()])
 
         self.save(1, cursor=9)
         self.sql("INSERT INTO strict VALUES (77, 'late')")
@@ -289,6 +295,38 @@ class WriteBehind(drafts.Case):
         self.assertEqual(self.daemon.run("owed", "--discard").returncode, 2)
         self.assertEqual(self.owed("--discard", "strict")["3"]["values"], {"draft": {"N": "5"}})
         self.drain()
+
+    def test_status_names_some_refused_rows_and_keeps_its_exit_codes(self):
+        self.begin("named", more_sql="ALTER TABLE named ADD CONSTRAINT positive CHECK (place > 0)")
+        self.assertNotIn("refused", self.daemon.run("status").stdout)
+        for key in range(1, 26):
+            self.save(key, cursor=-1)
+        self.assertEqual(len(self.owed("--wait")), 25)
+        pair.eventually("the exit code is 0", lambda: self.daemon.run("status").returncode == 0)
+        for code in (0, 1):
+            shown = self.daemon.run("status")
+            self.assertEqual(shown.returncode, code)
+            self.assertIn("write-behind of named: 0 waiting, 25 refused by PostgreSQL", shown.stdout)
+            self.assertEqual(len(set(re.findall(r'{"id":(\d+)} is refused: .*"positive"', shown.stdout))), 10)
+            self.assertIn("and 15 more", shown.stdout)
+            self.assertEqual((self.status()["refused"], len(self.status()["refused_rows"])), (25, 10))
+            if code == 0:
+                self.daemon.end()
+        self.owed("--discard", "named")
+        self.assertNotIn("refused", self.daemon.run("status").stdout)
+
+    def test_status_says_when_it_cannot_see_refused_rows(self):
+        self.begin("unseen")
+        key_file = self.world.folder / "unseen.key"
+        self.world.fastpath.do("key", "create", "unseen", "--read=fastpath_pair", "--write=unseen", "--out", key_file)
+        limited = pair.Daemon(self.world.folder / "limited.toml", self.daemon.log)
+        text = self.daemon.config.read_text(encoding="utf-8")
+        limited.config.write_text(text.replace("[fastpath]", f'[fastpath]\nkey_file = "{key_file}"'), encoding="utf-8")
+        pair.eventually("the exit code is 0", lambda: limited.run("status").returncode == 0)
+        self.assertIn("it is unknown whether PostgreSQL has refused rows", limited.run("status").stdout)
+        shown = json.loads(limited.run("status", "--json").stdout)
+        self.assertEqual([table["refused"] for table in shown["write_behind"]], [None])
+        self.assertIn("unseen", shown["write_behind_unread"])
 
     def test_locked_rows_hold_up_no_others_and_a_claim_outdates_older_drafts(self):
         self.begin("busy")
@@ -355,6 +393,8 @@ class WriteBehind(drafts.Case):
         pair.eventually("the metrics tell it", lambda: self.metric("write_behind_failing") == self.metric("owed_rows") == 1)
         self.assertEqual(self.owed(), {})
         self.assertIn('no writable column "body"', self.daemon.run("check").stdout)
+        self.assertIn("body", pair.eventually("status tells it", lambda: self.status()["last_error"])["text"])
+        self.assertRegex(self.daemon.run("status").stdout, "write-behind of altered: 1 waiting, 0 refused.*\n  last error.*body")
         self.sql("ALTER TABLE altered RENAME bodi TO body")
         self.drain()
         self.assertEqual(self.row(1), "first|after|")
