@@ -99,7 +99,7 @@ class CreateOrDelete : public MultiCall<CreateOrDelete> {
           ". The cluster waits up to two minutes for its archive to get its last writes, and then "
           "deletes it without them. A node that has just started needs up to a minute. Otherwise "
           "`fastpath cluster status` tells what is wrong. If log time is behind the clocks, "
-          "`fastpath cluster repair-time --forward` helps");
+          "`fastpath cluster repair-time --forward` helps, but overdue items then expire for good");
       *late.reply.mutable_table() = last_;
     }
     done_(std::move(late));
