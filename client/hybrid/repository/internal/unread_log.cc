@@ -2,8 +2,10 @@
 
 #include <algorithm>
 #include <chrono>
+#include <utility>
 #include <variant>
 
+#include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/postgres/pgoutput.h"
 #include "client/hybrid/workers/worker.h"
@@ -80,9 +82,10 @@ Expected<Rows> PeekAtUnreadLog(const Request& request, Lsn served) {
        absl::StrCat(served), absl::StrCat(kUnreadMessagesLimit), name}};
   for (; SteadyNow() + kSlotCopyPause < request.until; SleepFor(kSlotCopyPause)) {
     if (stores.copies_slot.exchange(true)) continue;
+    absl::Cleanup release = [&stores] { stores.copies_slot = false; };  // An observer may throw.
     const auto rows =
         ask({Statement{kQueueForSlotCopy, {name}}, copy, peek, Statement{kDropSlotCopy, {name}}});
-    stores.copies_slot = false;
+    std::move(release).Invoke();
     if (rows.ok()) return (*rows)[2];
     if (rows.error().sql_state != kSlotNameTaken) return rows.error();
   }
