@@ -223,6 +223,7 @@ class Mappings {
   absl::Status CheckClaimsOfNewPair();
   // Removes the entries that must wait or stop. Returns their attributes that stay protected.
   Names ClearClaims(const api::Table& table, std::vector<Entry*>& entries, Clock::time_point until);
+  absl::Status NoteFormerDrafts(const api::Table& table, Entry& entry);
   void UseUpConsent(Entry& entry);
   static void NoteUnready(Entry& entry, const absl::Status& why);
   absl::Status Suspend(Entry& entry, const std::string& why, Blindness blindness);

@@ -85,6 +85,21 @@ Names Mappings::ClearClaims(const api::Table& table, std::vector<Entry*>& entrie
   return kept;
 }
 
+// A draft that becomes a projected attribute is no claim. But only the table's settings tell that,
+// and preparing the table changes them.
+absl::Status Mappings::NoteFormerDrafts(const api::Table& table, Entry& entry) {
+  if (entry.record.space != table.space()) return absl::OkStatus();
+  MappingRecord record = entry.record;
+  for (const std::string& name : table.write_behind().attributes()) {
+    if (Has(entry.proof().rules->owned(), name) && !Has(record.led, name))
+      record.led.push_back(name);
+  }
+  if (record.led == entry.record.led) return absl::OkStatus();
+  absl::Status status = records_.SaveFingerprint(entry.mapping.name, record);
+  if (status.ok()) entry.record = std::move(record);
+  return status;
+}
+
 void Mappings::UseUpConsent(Entry& entry) {
   if (!entry.consented || !entry.judged || !entry.fits() || !entry.unready.empty()) return;
   entry.consented = false;

@@ -134,7 +134,8 @@ absl::Status Mappings::PrepareTable(const std::string& table, const std::vector<
       status.ok() && there != known.end() ? ClearClaims(*there, entries, until) : Names();
   if (std::ranges::none_of(entries, &Entry::fits)) return absl::OkStatus();
   std::vector<BindingPtr> mappings;
-  for (const Entry* const entry : entries) {
+  for (Entry* const entry : entries) {
+    if (status.ok() && there != known.end()) status = NoteFormerDrafts(*there, *entry);
     mappings.push_back(std::make_shared<Binding>(
         Binding{*entry->proof().rules, entry->proof().source.rows.relation}));
   }

@@ -158,6 +158,14 @@ class ForeignValues(seeded.Case):
         self.await_stop("7 such items")
         self.assert_items(*SALES)
 
+    def test_a_draft_becomes_a_projected_attribute(self):
+        self.begin("undrafted", seeded.SEEDS + PROTECTED)
+        self.update(1, "SET #v = :v", v=1)
+        self.drain()
+        self.edit_config(seeded.SEEDS, "")
+        self.wait()
+        self.assert_rows_and()
+
     def test_a_new_column_with_the_name_of_a_programs_attribute(self):
         self.begin("migrated", PROTECTED, rows=2)
         self.table.update_item(Key={"id": 1}, AttributeUpdates={"likes": {"Value": 3}})
