@@ -57,7 +57,8 @@ groups:
             its log.
           description: >-
             fastpath-pair status names their files. Give them the current mapping file. If theirs is
-            the right one, run fastpath-pair use with it.
+            the right one, run fastpath-pair use with it. The items then follow that file, and lose the
+            rows and attributes that it lacks.
 
       # Daemons before 0.4 have only the counter. A repair often comes with a start, so that may never
       # have been seen at 0.

@@ -14,6 +14,8 @@
 namespace fastpath::hybrid {
 namespace {
 
+constexpr char kUseWarning[] =
+    ". The items then follow that file, and lose the rows and attributes that it lacks";
 constexpr int kDefinitionTries = 10;
 constexpr size_t kPlaceFileBytes = 500;
 constexpr uint64_t kRenewPlaceEveryS = 3600;
@@ -92,7 +94,8 @@ std::string Admission::ForeignWords() const {
                       " of this Fastpath cluster follows another database. Remedy: "
                       "for a second pair, name another `slot` in [postgres], and other tables in "
                       "`into`. If the pair has moved to "
-                      "this database, stop its daemons and run `fastpath-pair use`");
+                      "this database, stop its daemons and run `fastpath-pair use`",
+                      kUseWarning);
 }
 
 // At the first upgrade every place is new, so the order of their edits is unknown.
@@ -171,18 +174,22 @@ absl::Status Admission::NoteMappings(Place& place, bool claim) {
 
 Admission::Verdict Admission::UnlessWaiting(Verdict verdict) const {
   if (!verdict.admitted || tried_.standing() != rollout::Standing::kWaiting) return verdict;
-  return {false,
+  return {
+      false,
+      absl::StrCat(
           "has replaced mappings, which would switch off `fresh` or write-behind. It waits until "
           "no daemon has been active for the time of --rollback-after. Give it the current file. "
           "If its file is the right one, run `fastpath-pair use` with it",
-          successor_lives_};
+          kUseWarning),
+      successor_lives_};
 }
 
 Admission::Verdict Admission::Compare(const Place& place) const {
   const auto outdated = [](const char* why) {
     return Verdict{false, absl::StrCat("is outdated, and does not take over: ", why,
                                        ". Give it the current file. If its file is the right one, "
-                                       "run `fastpath-pair use` with it")};
+                                       "run `fastpath-pair use` with it",
+                                       kUseWarning)};
   };
   if (!record_) return {true, ""};
   if (!clones_.doubt().empty()) return outdated(clones_.doubt().c_str());
@@ -345,7 +352,8 @@ absl::StatusOr<std::string> Admission::WhyOtherDatabase(bool may_be_next) {
   if (!clones_.doubt().empty()) {
     return absl::StrCat(
         "this file may not run the pair: ", clones_.doubt(),
-        ". If the pair has moved to this server, stop its daemons and run `fastpath-pair use`");
+        ". If the pair has moved to this server, stop its daemons and run `fastpath-pair use`",
+        kUseWarning);
   }
   const Place place = KnownPlace();
   const absl::StatusOr<bool> foreign = IsForeign(place);
