@@ -11,6 +11,9 @@ struct Known {
 
 constexpr std::string_view kGiveReplication =
     "give the role the right: ALTER ROLE name REPLICATION (on RDS: GRANT rds_replication TO name)";
+constexpr std::string_view kGiveDraftRights =
+    "GRANT USAGE ON SCHEMA fastpath_pair TO the role, and GRANT SELECT, INSERT, UPDATE ON "
+    "fastpath_pair.versions TO the role";
 constexpr std::string_view kMoreConnections =
     "raise max_connections, or end connections that nobody uses";
 
@@ -42,7 +45,8 @@ constexpr Known kKnown[] = {
     {"", "replication slots can only be used if",
      "raise max_replication_slots, and restart PostgreSQL"},
     {"", "all replication slots are in use",
-     "raise max_replication_slots, or drop slots that nobody uses"},
+     "raise max_replication_slots, or drop slots that nobody uses, which discards their unread "
+     "changes"},
     {"", "number of requested standby connections exceeds", "raise max_wal_senders"},
     {"", "superuser or replication role", kGiveReplication},  // Up to PostgreSQL 15.
     {"", "permission denied to start WAL sender", kGiveReplication},
@@ -53,6 +57,8 @@ constexpr Known kKnown[] = {
      "the role must see all rows: ALTER ROLE name BYPASSRLS, or a policy that lets it"},
     {"42501", "must be owner",
      "let the table's owner run this statement, or make the role a member of the owner"},
+    {"42501", "for schema fastpath_pair", kGiveDraftRights},
+    {"42501", "for table versions", kGiveDraftRights},
     {"42501", "", "grant the role what it lacks: GRANT SELECT ON the table TO the role"},
     {"25006", "",
      "this needs a role that may write: ALTER ROLE name SET default_transaction_read_only = off"},

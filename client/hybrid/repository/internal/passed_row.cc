@@ -99,7 +99,7 @@ Done ProveByStream(const Request& request, Transaction* pin, uint32_t origin) {
   Done passed = AwaitPairOfRow(waiting, pin, origin);
   if (!passed.is(ErrorClass::kDeadline)) return passed;
   return Error{ErrorClass::kDeadline,
-               absl::StrCat("the pair has not read the row's latest commit: ",
+               absl::StrCat("the pair has not confirmed the row's latest commit: ",
                             WhyPairIsBehind(request, pin), of_log)};
 }
 
