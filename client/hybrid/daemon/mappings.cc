@@ -343,6 +343,7 @@ absl::Status Mappings::Judge(Entry& entry) {
   MappingRecord record = Proved(before, entry.proof(), FingerprintOf(entry.proof(), timeline_));
   record.led = NamesWithout(std::move(record.led), entry.withheld);
   record.space = entry.space;
+  if (entry.clearance.consent && entry.clearance.consent->given) record.overwrote = entry.space;
   record.secrets = LateSecrets(before, record.fingerprint, entry.proof());
   // A table that was restored with its fences may have items from before a change of the key.
   const Names prefixes = PrefixesOf(entry.mapping);
@@ -378,7 +379,7 @@ std::string Mappings::WhyCopy(const Entry& entry, const Fingerprint& now) {
   if (entry.skipped && record.state == State::kFilling && !record.repair.empty())
     return record.repair;
   if (entry.skipped || record.state == State::kStopped) return "it was stopped";
-  if (entry.consented) return "it may now overwrite values that programs wrote";
+  if (entry.clearance.consent) return "it may now overwrite values that programs wrote";
   if (record.generation != generation_) return "the pair has lost its place in PostgreSQL's log";
   // A crash or a failover has lost the end of the log after the copy was decided.
   if (record.shape_at > (record.begun != 0 ? record.begun : looked_at_)) {

@@ -170,11 +170,10 @@ class Mappings {
 
     std::string unready = {};  // Why its table is still being prepared.
     Clock::time_point unready_since{};
-    bool suspended = false;  // It needs a copy, which waits for that.
-    bool unfenced = false;   // Its table had no projected row before it was prepared.
-    Names withheld = {};     // New attributes that it may not write until a search has ended.
-    bool restored = false;   // These two are as in its Clearance.
-    bool consented = false;
+    bool suspended = false;    // It needs a copy, which waits for that.
+    bool unfenced = false;     // Its table had no projected row before it was prepared.
+    Names withheld = {};       // New attributes that it may not write until a search has ended.
+    Clearance clearance = {};  // Of its latest claims.
 
     std::string copied_run = {};  // This copy lacks only its sweep.
     bool sweeps_alone = false;

@@ -65,8 +65,7 @@ Names Mappings::ClearClaims(const api::Table& table, std::vector<Entry*>& entrie
     Entry& entry = Find(claimants[i].binding->name());
     const absl::StatusOr<Clearance>& answer = all_wait ? *open : answers[i];
     if (answer.ok() && !answer->refusal) {
-      entry.restored = answer->restored;
-      entry.consented = answer->consented;
+      entry.clearance = *answer;
       continue;
     }
     if (std::erase(entries, &entry) == 0) continue;
@@ -101,8 +100,8 @@ absl::Status Mappings::NoteFormerDrafts(const api::Table& table, Entry& entry) {
 }
 
 void Mappings::UseUpConsent(Entry& entry) {
-  if (!entry.consented || !entry.judged || !entry.fits() || !entry.unready.empty()) return;
-  entry.consented = false;
+  if (!entry.clearance.consent || !entry.judged || !entry.fits() || !entry.unready.empty()) return;
+  entry.clearance.consent.reset();
   EndConsent(records_, entry.mapping.name).IgnoreError();  // It allows only what the record has.
 }
 

@@ -69,8 +69,16 @@ absl::Status Mappings::NoteRestored(const std::string& table,
   bool restored = false;
   for (Entry& entry : entries_) {
     if (entry.mapping.into != table) continue;
-    restored |= entry.restored;
+    restored |= entry.clearance.restored;
     if (!entry.fits() || !entry.unready.empty()) continue;
+    if (entry.clearance.unadopted) {
+      TellOfTable(
+          counters_.notices, entry.mapping,
+          absl::StrCat("was restored, and may have items of deleted rows. Programs may have "
+                       "written such items too, so they stay. `fastpath-pair backfill ",
+                       entry.mapping.name,
+                       " --adopt` removes the mapped attributes from all items without a row"));
+    }
     if (there != known.end()) {
       if (absl::Status noted = NoteRetired(entry, *there); !noted.ok()) return noted;
     } else if (HasSameRules({*entry.proof().rules, entry.proof().source.rows.relation},
@@ -86,7 +94,7 @@ absl::Status Mappings::NoteRestored(const std::string& table,
     // A mapping that cannot be bound now has had no search, and would find the table with fences.
     const bool unbound = !entry.record.fingerprint.shape.empty() &&
                          (entry.found.proof == nullptr || !entry.proof().rules);
-    if (!entry.restored && !unbound) continue;
+    if (!entry.clearance.restored && !unbound) continue;
     absl::Status noted = NoteAdoption(records_, entry.mapping.name, {.restored = true});
     if (!noted.ok()) return noted;
   }

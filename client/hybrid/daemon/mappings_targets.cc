@@ -114,7 +114,8 @@ absl::Status Mappings::PrepareTable(const std::string& table, const std::vector<
     if (entry.mapping.into != table) continue;
     entry.target.reset();
     if (!std::exchange(entry.unready, {}).empty()) until = {};
-    entry.awaits_restore = entry.suspended = entry.restored = false;
+    entry.awaits_restore = entry.suspended = false;
+    entry.clearance.restored = entry.clearance.unadopted = false;
     entry.withheld.clear();
     // A stopped mapping that has written items keeps its attributes protected.
     const bool has_items = !entry.record.fingerprint.shape.empty();

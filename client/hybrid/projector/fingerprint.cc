@@ -2,6 +2,7 @@
 // T is a table's OID, N a column's number; hashed values are marked with #.
 //
 //   rules         the mapping; of a query also its result's columns
+//   items         # the source's name, the target and the key; absent in older records
 //   key           the target and the key, with `delete_ends_drafts`; absent in older records
 //   drafts        # the versions of the drafts' columns; present with `key`
 //   order         # the columns by which a copy reads the rows
@@ -264,12 +265,18 @@ bool Renamed(const Names& before, const Names& now) {
 
 }  // namespace
 
+std::string FactOfItems(const Mapping& mapping) {
+  return Hashed(absl::StrCat(mapping.schema, "\n", mapping.table, "\n",
+                             Shape(OnlyKeyOf(mapping), Relation())));
+}
+
 Fingerprint FingerprintOf(const Proof& proof, uint32_t timeline) {
   const Mapping& mapping = proof.rules->mapping();
   const SourceTable& rows = proof.source.rows;
   Fingerprint made{.shape = Shape(mapping, rows.relation)};
   Facts& facts = made.facts;
   facts["rules"] = mapping.query ? made.shape : Shape(mapping, Relation());
+  facts["items"] = FactOfItems(mapping);
   if (mapping.EndsDrafts()) AddDraftFacts(proof, facts);
   NoteLeftColumns(mapping, proof.catalogue.families.front(), made);
   std::string order;

@@ -1,11 +1,23 @@
 #include "client/hybrid/setup/claims.h"
 
+#include <algorithm>
 #include <utility>
 
+#include "client/hybrid/projector/fingerprint.h"
 #include "client/hybrid/projector/prefixes.h"
 #include "client/hybrid/projector/targets.h"
 
 namespace fastpath::hybrid {
+namespace {
+
+bool HasSameKeys(const Binding& binding, const MappingRecord& record) {
+  const Mapping& mapping = binding.mapping.mapping();
+  const auto items = record.fingerprint.facts.find("items");
+  if (items != record.fingerprint.facts.end()) return items->second == FactOfItems(mapping);
+  return record.prefixes == PrefixesOf(mapping) || HasSameRules(binding, record);
+}
+
+}  // namespace
 
 bool Claims::Covers(const Claims& other) const {
   return space == other.space && prefixes == other.prefixes && (new_keys || !other.new_keys) &&
@@ -31,13 +43,16 @@ Claims ClaimsOf(const Binding& binding, const api::Table& table, const MappingRe
   // The way back from Fastpath has compared all items with their rows.
   const bool led = record.state == MappingRecord::State::kStopped && record.reason == kLedReason;
   if (led && !claims.new_table) return claims;
-  claims.new_keys =
-      claims.new_table || (record.prefixes != claims.prefixes && !HasSameRules(binding, record));
+  claims.new_keys = claims.new_table || !HasSameKeys(binding, record);
 
   Names owned = binding.mapping.owned();
   const auto& drafts = table.write_behind().attributes();  // PostgreSQL has their values.
   if (!claims.new_keys) owned = NamesWithout(std::move(owned), {drafts.begin(), drafts.end()});
   claims.writes = claims.new_keys ? owned : NamesWithout(owned, record.led);
+  for (const AttributeRule& draft : mapping.write_behind) {
+    if (claims.new_keys && mapping.Seeds() && std::ranges::count(drafts, draft.attribute) == 0)
+      claims.seeds.push_back(draft.attribute);
+  }
   const auto& guarded = table.protected_attributes();
   if (mapping.protect) claims.protects = NamesWithout(owned, {guarded.begin(), guarded.end()});
   if (!mapping.ttl_attribute().empty() && table.ttl_attribute().empty())

@@ -17,8 +17,9 @@ struct Claims {
   uint32_t space = 0;
   Names prefixes;          // As MappingRecord's.
   bool new_table = false;  // The mapping's record does not say that it has written this table.
-  bool new_keys = false;   // Or that it has written keys with these prefixes.
+  bool new_keys = false;   // Or that it has written these keys from this source.
   Names writes;            // Attributes that it would set and remove in the items of its keys.
+  Names seeds;             // Drafts that it would replace when it gets their rows.
   Names protects;          // Attributes that programs could no longer change in any item.
   Names expires;           // The attribute by which all items would begin to expire, if any.
 

@@ -6,11 +6,12 @@
 // mapping keeps the attributes that it had, without a look at each item, if
 //
 //   - it was renamed, which a record of the same shape shows;
-//   - some item has its fence, as after a restore with fences, a `load` or a `drop --forget`;
-//   - the table was restored without fences, which a tag shows (partition/model/lost_fences.h);
-//   - most of a sample of items equal their rows. This counts only if the mapping has filled a
-//   table
-//     of this name before, as with an import, or if a forgotten mapping protects the attributes.
+//   - it has a record, and the table was restored: some item has its fence, or a tag says that the
+//     fences are lost (partition/model/lost_fences.h);
+//   - a sample of the items resembles their rows. This counts only if the table has that tag, if
+//   the
+//     mapping has filled a table of this name before, or if a forgotten mapping protects the
+//     attributes.
 //
 // One scan serves all mappings of the table. It changes no item.
 //
@@ -45,7 +46,8 @@ Consent ConsentFor(const Claimant& claimant);
 struct Clearance {
   std::optional<Hazard> refusal;  // It has a count of the items, an example and the ways on.
   bool restored = false;          // The mapping must adopt its items (state/adoptions.h).
-  bool consented = false;         // It has a note of consent for this table.
+  bool unadopted = false;  // The table was restored too, but programs may have written its items.
+  std::optional<Consent> consent = {};  // Its note for this table.
 };
 
 // Takes mappings of one table, and returns an answer for each. `postgres.stop_token` ends it.

@@ -131,8 +131,10 @@ absl::Status Loader::Prepare(const BindingPtr& binding) {
   if (status.ok()) status = PrepareTarget(*client_, {binding});
   if (!status.ok()) return status;
   claimant = ReadClaimant(records_, binding);  // The table may be new.
-  return claimant.ok() ? SaveConsent(records_, binding->name(), ConsentFor(*claimant))
-                       : claimant.status();
+  if (!claimant.ok()) return claimant.status();
+  Consent note = ConsentFor(*claimant);
+  note.given = clearance.consent && clearance.consent->given;
+  return SaveConsent(records_, binding->name(), note);
 }
 
 absl::Status Loader::Attempt(const Mapping& mapping, Source& source, const Tell& tell) {

@@ -14,7 +14,7 @@ std::string ConsentName(const Records& records, const std::string& mapping) {
 // Released programs take every item with a `space` for the record of a mapping.
 Consent ConsentOf(const client::Item& note) {
   return {static_cast<uint32_t>(NumberAt(note, "of_space")), TextsAt(note, "prefixes"),
-          TextsAt(note, "led"), TextsAt(note, "everywhere")};
+          TextsAt(note, "led"), TextsAt(note, "everywhere"), TruthAt(note, "given")};
 }
 
 }  // namespace
@@ -24,7 +24,8 @@ absl::Status SaveConsent(Records& records, const std::string& mapping, const Con
                                               {"of_space", consent.space},
                                               {"prefixes", TextList(consent.prefixes)},
                                               {"led", TextList(consent.led)},
-                                              {"everywhere", TextList(consent.everywhere)}});
+                                              {"everywhere", TextList(consent.everywhere)},
+                                              {"given", consent.given}});
   const auto put = records.client().Put(kPairTable, note).Wait();
   return put.ok() ? absl::OkStatus() : ToStatus(put.failure(), "save the consent to overwrite");
 }
@@ -45,7 +46,7 @@ absl::Status EndConsent(Records& records, const std::string& mapping) {
 
 absl::StatusOr<std::vector<TableSource>> ListSources(client::Client& client, uint32_t space) {
   std::vector<client::Path> paths;
-  for (const char* name : {"key", "of_space", "prefixes", "led", "everywhere", "shape"})
+  for (const char* name : {"key", "of_space", "prefixes", "led", "everywhere", "given", "shape"})
     paths.emplace_back(name);
   client::Pages pages(
       client, kPairTable,
@@ -60,7 +61,7 @@ absl::StatusOr<std::vector<TableSource>> ListSources(client::Client& client, uin
     for (const client::Item& item : page->items) {
       const std::string key = TextAt(item, "key");
       sources.push_back({key.substr(0, key.find('/')), key.substr(key.rfind('/') + 1),
-                         TextsAt(item, "led"), TextAt(item, "shape"), std::nullopt});
+                         TextsAt(item, "led"), TextsAt(item, "prefixes"), TextAt(item, "shape")});
       if (item.Find("of_space") != nullptr) sources.back().consent = ConsentOf(item);
     }
   }

@@ -2,7 +2,8 @@
 // list them yet. `allow-overwrite` and `load` write the note, and the daemon removes it once the
 // record has them. It is an item of `fastpath_pair`:
 //
-//   PAIR/consent/NAME   {of_space: N, prefixes: L of S, led: L of S, everywhere: L of S}
+//   PAIR/consent/NAME   {of_space: N, prefixes: L of S, led: L of S, everywhere: L of S, given:
+//   BOOL}
 //
 // Threads: any; calls block.
 #pragma once
@@ -23,7 +24,8 @@ struct Consent {
   std::vector<std::string> prefixes;  // and for keys with these beginnings.
   std::vector<std::string> led;       // The mapping may write these attributes under such keys.
   std::vector<std::string> everywhere =
-      {};  // It may protect these in all items, or expire by them.
+      {};              // It may protect these in all items, or expire by them.
+  bool given = false;  // An operator gave it, so the table has foreign values.
   bool operator==(const Consent&) const = default;
 };
 
@@ -35,9 +37,10 @@ absl::Status EndConsent(Records& records, const std::string& mapping);
 struct TableSource {
   std::string pair;
   std::string mapping;
-  std::vector<std::string> led;    // The attributes that it may have written.
-  std::string shape;               // As its record's fingerprint has it.
-  std::optional<Consent> consent;  // Only for a note.
+  std::vector<std::string> led;            // The attributes that it may have written.
+  std::vector<std::string> prefixes = {};  // As MappingRecord's.
+  std::string shape = {};                  // As its record's fingerprint has it.
+  std::optional<Consent> consent = {};     // Only for a note.
 };
 absl::StatusOr<std::vector<TableSource>> ListSources(client::Client& client, uint32_t space);
 

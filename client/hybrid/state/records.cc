@@ -83,6 +83,7 @@ MappingRecord MappingOf(const Item& item) {
   record.cause = TextAt(item, "cause");
   record.repair = TextAt(item, "repair");
   record.prefixes = TextsAt(item, "prefixes");
+  record.overwrote = static_cast<uint32_t>(NumberAt(item, "overwrote"));
   record.led = TextsAt(item, "led");
   record.retired = TextsAt(item, "retired");
   if (const auto sweep = Position::Decode(TextAt(item, "sweep")); sweep.ok()) {
@@ -352,6 +353,7 @@ absl::Status Records::Begin(const std::string& name, MappingRecord& record) {
                                 {"secrets", TextList(record.secrets)},
                                 {"whole", record.whole}});
   if (record.sweep) item.Set("sweep", Value::Binary(record.sweep->Encode()));
+  if (record.overwrote != 0) item.Set("overwrote", Literal(record.overwrote).value());
   if (record.truncated_until.commit != 0)
     item.Set("truncated_until", Value::Binary(record.truncated_until.Encode()));
   return Outcome(client_->Put(kPairTable, item).Wait(),

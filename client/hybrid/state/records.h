@@ -12,7 +12,8 @@
 //                           verified: N, differences: N, drifted: BOOL, facts: L of S,
 //                           tolerated: L of S, cause: S, repair: S, prefixes: L of S,
 //                           retired: L of S, seeded: L of S, doubts_drafts: BOOL, secrets: L of S,
-//                           gap_first: N, gap_end: N, gap_snapshot: S, truncated_until: B}
+//                           gap_first: N, gap_end: N, gap_snapshot: S, truncated_until: B,
+//                           overwrote: N}
 //   PAIR/aside/NAME/ROW    {mapping: S, row: S, position: B, reason: S, partition: N, sort: N,
 //                           place: B, values: L of N, item: L, value_places: B}
 //   PAIR/status            bulletin.h
@@ -135,6 +136,8 @@ struct MappingRecord {
   uint64_t differences = 0;
   bool drifted = false;  // Some of them are of shape: a missing, extra or mistyped attribute.
   Position truncated_until = {};  // See daemon/truncation.h. It outlasts copies.
+  // The space of the last table in which an operator let it overwrite values of programs.
+  uint32_t overwrote = 0;
 
   // A position of another generation is from another log.
   Lsn TruncatedUntilIn(uint32_t stream_generation) const {

@@ -160,8 +160,8 @@ void VerifyReport::TellUnknown(const Mapping& mapping) {
                                      Count(std::exchange(unknown_, 0), "item"),
                                      " without a row that mapping ", mapping.name,
                                      " never wrote, for example ", first_unknown_,
-                                     ". Fastpath may have the only copy. To keep such an item, "
-                                     "insert its row. `fastpath-pair verify ",
+                                     ". Fastpath may have the only copy, and a row of that key "
+                                     "would overwrite it. `fastpath-pair verify ",
                                      mapping.name,
                                      " --repair --remove-unknown` removes their mapped attributes "
                                      "and drafts, and each item that has no others"));

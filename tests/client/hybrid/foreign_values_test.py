@@ -235,6 +235,69 @@ class ForeignValues(seeded.Case):
         self.start()
         self.assert_rows_and()
 
+    def test_seeds_would_replace_the_drafts_of_items_without_a_row(self):
+        self.make("seeding", seeded.SEEDS, rows=1)
+        self.fill([{"id": 1, "note": "it has a row"}])
+        self.daemon.do("check")
+        self.table.put_item(Item={"id": 2, "note": "it has none"})
+        self.assert_refused("1 such item, for example id=2")
+
+    def test_an_edited_key_with_the_same_prefix(self):
+        self.make("suffixed", "", rows=1)
+        self.edit_config('"{id}"', '"U#{id}#ROW"')
+        mine = {"id": "U#1#PROFILE", "title": "mine"}
+        self.fill([mine], "id:S")
+        self.start()
+        self.edit_config("#ROW", "#PROFILE")
+        self.await_stop('id="U#1#PROFILE"')
+        self.assertEqual(self.item("U#1#PROFILE"), mine)
+
+    def test_a_forgotten_pairs_fences_vouch_only_for_its_own_values(self):
+        self.make("forgotten", PROTECTED)
+        self.edit_config('"{id}"', '"A#{id}"')
+        self.add_mapping("forgotten_b", 'key = { id = "B#{id}" }\n' + PROTECTED)
+        self.start()
+        self.daemon.end()
+        self.daemon.do("drop", "--forget")
+        self.fastpath("table", "update", "@", "--project")
+        self.daemon.do("check")
+        self.table.update_item(Key={"id": "A#1"}, AttributeUpdates={"likes": {"Value": 3}})
+        self.sql("ALTER TABLE @ ADD likes int DEFAULT 0")
+        self.assertIn("leave out or rename `likes`", self.daemon.run("run").stderr)
+        self.sql("ALTER TABLE @ DROP likes")
+        self.table.put_item(Item={"id": "A#9", "title": "mine"})
+        self.assertIn('1 such item, for example id="A#9"', self.daemon.run("run").stderr)
+
+    def test_restores_keep_the_items_of_programs(self):
+        self.make("kept", PROTECTED + "await_restore = true\n", rows=7)
+        self.sql("UPDATE @ SET title = 'sale ' || id, views = id")
+        self.fill()
+        before, after = self.world.fastpath.data / "kept_before", self.world.fastpath.data / "kept_after"
+        self.fastpath("backup", "create", before, "--table", "@")
+        self.daemon.do("allow-overwrite", self.name)
+        self.start()
+        self.fastpath("backup", "create", after, "--table", "@")
+
+        def restore(folder):
+            self.daemon.end()
+            self.fastpath("table", "delete", "@")
+            self.fastpath("backup", "restore", folder, "--plain")
+            self.daemon.start()
+        restore(after)
+        self.wait()
+        self.assertTrue(self.daemon.said("so they stay"))
+        self.assert_rows_and(SALES[-1])
+        restore(before)
+        self.await_stop("7 such items")
+        self.assert_items(*SALES)
+
+        self.sql("TRUNCATE @")  # A new pair finds a table that once had projected rows.
+        self.daemon.end()
+        self.daemon.do("drop", "--forget")
+        self.fastpath("table", "delete", "@")
+        self.fastpath("backup", "restore", after, "--plain")
+        self.assert_refused("8 such items")
+
     def test_another_pairs_drafts_stay(self):
         self.begin("drafted", seeded.SEEDS, rows=1)
         self.daemon.end()

@@ -1,0 +1,117 @@
+#include "client/hybrid/setup/contest.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "client/hybrid/postgres/texts.h"
+#include "client/hybrid/verify/report.h"
+
+namespace fastpath::hybrid {
+namespace {
+
+constexpr uint64_t kCountedItemsLimit = 100'000;
+constexpr size_t kShownNamesLimit = 10;
+
+std::string ShownNames(const std::set<std::string>& names) {
+  Names shown;
+  for (const std::string& name : names) {
+    if (shown.size() < kShownNamesLimit) shown.push_back(absl::StrCat("`", Printable(name), "`"));
+  }
+  if (names.size() > shown.size()) shown.emplace_back("...");
+  return absl::StrJoin(shown, ", ");
+}
+
+Hazard RefusalOf(const Contest& contest) {
+  const Mapping& mapping = contest.mapping();
+  const bool wide = contest.anywhere.items >= contest.written.items;
+  const Contest::Harm& most = wide ? contest.anywhere : contest.written;
+  std::set<std::string> names = contest.anywhere.attributes;
+  names.insert(contest.written.attributes.begin(), contest.written.attributes.end());
+  const auto meets = [&](const Names& claimed) {
+    return std::ranges::any_of(
+        claimed, [&](const std::string& name) { return contest.anywhere.attributes.count(name); });
+  };
+  const std::string imported =
+      contest.has_record() && contest.claimant->claims.new_table
+          ? absl::StrCat(". If they are all imported rows, run `fastpath-pair backfill ",
+                         mapping.name,
+                         " --adopt` instead, which also removes those that have no row now")
+          : "";
+  Names effects;
+  if (contest.written.items > 0)
+    effects.emplace_back("PostgreSQL's rows would overwrite or remove them");
+  if (meets(contest.open.protects)) effects.emplace_back("programs could no longer write them");
+  if (meets(contest.open.expires)) effects.emplace_back("their items would expire");
+  return {
+      cause::kTarget,
+      absl::StrCat("mapping ", mapping.name,
+                   " would take over values that programs wrote: the table ", mapping.into,
+                   " of Fastpath has ", most.items >= kCountedItemsLimit ? "at least " : "",
+                   most.items, most.items == 1 ? " such item" : " such items", ", for example ",
+                   most.example, ". Then ", absl::StrJoin(effects, ", and ")),
+      "",
+      absl::StrCat("to keep these values, name another table in `into`",
+                   names.empty() ? "" : ", or leave out or rename " + ShownNames(names),
+                   ". To give them up, back the table up and run `fastpath-pair allow-overwrite ",
+                   mapping.name, "`", imported)};
+}
+
+}  // namespace
+
+bool Contest::Ended() const {
+  const bool claims = takes_bare_keys() || !open.writes.empty() || !open.seeds.empty() ||
+                      !open.protects.empty() || !open.expires.empty();
+  return !claims || std::max(anywhere.items, written.items) >= kCountedItemsLimit;
+}
+
+void Contest::Add(Harm& harm, const client::Key& key, const Names& attributes) const {
+  if (harm.items++ == 0) harm.example = KeyText(mapping(), {key});
+  harm.attributes.insert(attributes.begin(), attributes.end());
+}
+
+void Contest::Weigh(const Names& attributes, const client::Key& key, const client::Item& item,
+                    const client::Item& row) {
+  for (const std::string& name : attributes) {
+    const client::Value* const value = item.Find(name);
+    const client::Value* const column = row.Find(name);
+    Fit& fit = fits[name];
+    if (value != nullptr) Add(fit.values, key, {});
+    if (value != nullptr && column == nullptr) ++fit.null;
+    if (value == nullptr && column != nullptr) ++fit.lacking;
+    if (value != nullptr && column != nullptr && *value == *column) ++fit.equal;
+  }
+}
+
+void Contest::Keep(const Names& names) {
+  const auto kept = [&](const std::string& name) {
+    return Has(names, name) || Has(claimant->claims.seeds, name);
+  };
+  if (std::ranges::all_of(written.attributes, kept)) written = {};
+  open.new_keys = false;
+  open.writes = NamesWithout(std::move(open.writes), names);
+  open.seeds.clear();
+}
+
+void Contest::KeepAll(const Names& names) {
+  Keep(names);
+  open.protects = NamesWithout(std::move(open.protects), names);
+  open.expires.clear();
+  if (open.protects.empty()) anywhere = {};
+}
+
+// Rows may have changed every value of a column. But a column that is new has never had the items'
+// values, and is NULL where they have one, or has one where they have none.
+Clearance Contest::Conclude() {
+  for (const auto& [name, fit] : fits) {
+    if (fit.values.items == 0 || fit.equal > 0) continue;
+    if (fit.null < fit.values.items && fit.lacking == 0) continue;
+    written.attributes.insert(name);
+    if (fit.values.items <= written.items) continue;
+    written.items = fit.values.items;
+    written.example = fit.values.example;
+  }
+  return written.items + anywhere.items == 0 ? clearance : Clearance{RefusalOf(*this)};
+}
+
+}  // namespace fastpath::hybrid

@@ -1,0 +1,73 @@
+// What a search for foreign values (foreign_values.h) has found out about one mapping so far.
+//
+// Pure. Ownership: the claimant outlives it.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "client/hybrid/rows/key.h"
+#include "client/hybrid/setup/foreign_values.h"
+#include "client/item.h"
+
+namespace fastpath::hybrid {
+
+struct Contest {
+  // The foreign values that one kind of claim has met.
+  struct Harm {
+    uint64_t items = 0;
+    std::string example;
+    std::set<std::string> attributes;
+  };
+  // How one attribute of the items compares with their rows' column.
+  struct Fit {
+    Harm values;           // The items that have it.
+    uint64_t equal = 0;    // Their column has the same value,
+    uint64_t null = 0;     // or is NULL.
+    uint64_t lacking = 0;  // Items without it, whose column has a value.
+  };
+  // What the mapping keeps if a sample of items fits the rows.
+  enum class Sample : uint8_t {
+    kNone,
+    kProtected,  // The attributes that a forgotten mapping protects, if the values resemble.
+    kImport,     // All its attributes, and it adopts the items, if the values resemble.
+    kAdoption,   // It has its attributes already. It adopts the items if they have rows at all.
+  };
+
+  explicit Contest(const Claimant& of) : claimant(&of), keys(of.binding), open(of.claims) {}
+
+  const Mapping& mapping() const { return claimant->binding->mapping.mapping(); }
+  const Names& owned() const { return claimant->binding->mapping.owned(); }
+  bool has_record() const { return !claimant->record.fingerprint.shape.empty(); }
+  // A mapping without attributes still removes items that have only a key.
+  bool takes_bare_keys() const { return open.new_keys && owned().empty(); }
+  bool Ended() const;
+  void Add(Harm& harm, const client::Key& key, const Names& attributes) const;
+  // Adds an item and its row to the `fits` of these attributes.
+  void Weigh(const Names& attributes, const client::Key& key, const client::Item& item,
+             const client::Item& row);
+  // The mapping has written these attributes before, whatever fences the items have.
+  void Keep(const Names& names);
+  void KeepAll(const Names& names);  // The same for a table that has also lost its settings.
+  Clearance Conclude();
+
+  const Claimant* claimant;
+  KeyReader keys;
+  Claims open;  // The claims that are not known to be harmless.
+  Names known;  // Its own fence vouches for these attributes.
+  // Nothing lists those attributes, so `known` has all, and `fits` must show the new ones.
+  bool guesses = false;
+  std::map<std::string, Fit> fits;
+  Sample samples = Sample::kNone;
+  Names sampled;  // The attributes that the sample decides.
+  std::vector<std::pair<RowKey, client::Item>> sample;
+  Harm written;   // Under the mapping's keys.
+  Harm anywhere;  // By protection or expiry.
+  Clearance clearance;
+};
+
+}  // namespace fastpath::hybrid
