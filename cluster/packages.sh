@@ -7,6 +7,7 @@
 # The files that run-apt keeps while it installs. The note lists the services to disable. Never change the mark.
 service_policy=${DPKG_ROOT:-}/usr/sbin/policy-rc.d install_note=${DPKG_ROOT:-}/var/lib/fastpath-installing
 policy_mark='# Made by Fastpath while it installs packages. Its next run removes this file, and so may you.'
+dead_sources='' # A line for each source that apt could not read: its address and its release.
 
 # os_field NAME: prints a field of os-release(5), or nothing. Tests name their own file in FASTPATH_OS_RELEASE.
 os_field() {
@@ -22,15 +23,40 @@ listed_packages() {
   awk -v kinds=" $* " '!/^#/ && NF && index(kinds, " " $2 " ") { print $1, $3 }' "${root:?}/cluster/packages.txt"
 }
 
+# source_lists [OPTION...]: prints "FILE SOURCE" for each list of packages that apt's sources may have.
+# A compressed list has a suffix after FILE.
+# shellcheck disable=SC2016,SC2120 # apt fills in these fields. run-apt passes options.
+source_lists() { apt-get "$@" indextargets --no-release-info --format '$(FILENAME) $(SITE) $(RELEASE)' 'Created-By: Packages'; }
+
+# use_lists FOLDER: sets `list_options`, with which apt takes its lists from there, and keeps no cache of them.
+use_lists() { list_options=(-o "Dir::State::lists=$1" -o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache=); }
+
+# use_live_lists FOLDER: does use_lists, and fills the folder with links to the lists of all but `dead_sources`.
+# apt keeps the old list of a dead source, and would choose packages from it that it cannot fetch.
+use_live_lists() {
+  local file name
+  use_lists "$1"
+  while read -r file name; do
+    grep -qxF -- "$name" <<<"$dead_sources" || ! compgen -G "$file*" >/dev/null || ln -sft "$1" "$file"* || return
+  done < <(source_lists)
+  find "$(apt-config shell folder Dir::State::lists/d | cut -d "'" -f 2)" -maxdepth 1 -name '*Release*' -exec ln -sft "$1" {} +
+}
+
 # installed_versions, offered_versions NAME...: print "NAME VERSION" for packages that dpkg has, or apt would install.
 installed_versions() {
   dpkg-query -W -f '${db:Status-Status} ${Package} ${Version} ${Architecture}\n' 2>/dev/null |
     awk -v own="$(dpkg --print-architecture 2>/dev/null)" '$1 == "installed" && ($4 == own || $4 == "all") { print $2, $3 }' || true
 }
-offered_versions() {
-  LC_ALL=C apt-cache -o APT::Cmd::Pattern-Only=true policy "$@" 2>/dev/null |
+offered_versions() (
+  list_options=()
+  if [[ -n $dead_sources ]]; then
+    lists=$(mktemp -dt fastpath-lists.XXXXXX) || exit
+    trap 'rm -rf "$lists"' EXIT
+    use_live_lists "$lists" || exit
+  fi
+  LC_ALL=C apt-cache "${list_options[@]}" -o APT::Cmd::Pattern-Only=true policy "$@" 2>/dev/null |
     awk '/^[^ ]/ { name = substr($1, 1, length($1) - 1) } $1 == "Candidate:" && $2 != "(none)" { print name, $2 }' || true
-}
+)
 
 # names_for NAME: prints the names that a listed package may have on this system, the best one first.
 names_for() {
@@ -133,11 +159,18 @@ update_apt() {
   local code=0
   [[ -z ${apt_is_updated:-} ]] || return 0
   need_root 'apt-get update'
-  run_apt update || code=$?
+  dead_sources=$(run_apt update) || code=$?
   ((code == 0 || code == 100)) || die 'could not run apt-get update as root'
-  ((code == 0)) || say 'apt could not update all its lists; going on with the packages that it offers' >&2
+  [[ -z $dead_sources ]] || say "going on without the sources that apt could not read: ${dead_sources//$'\n'/, }" >&2
   apt_is_updated=yes
   ((code == 0)) || apt_is_updated=partly
+}
+
+# source_hint: prints advice, after a line break, if apt's update has failed.
+source_hint() {
+  [[ ${apt_is_updated:-} != partly ]] || say "
+A source that apt could not read may have what is missing: ${dead_sources:-see the messages of apt above}
+Mend or replace it in /etc/apt/sources.list or /etc/apt/sources.list.d, or wait until it answers. Then try again."
 }
 
 has_own_policy() { grep -qsxF "$policy_mark" "$service_policy"; }
@@ -185,7 +218,7 @@ Fastpath needs at least GCC 12 and CMake 3.25, and its pairing needs PostgreSQL 
   fi
   if [[ ${#too_old[@]} != 0 || ${#absent[@]} != 0 ]]; then
     [[ ${#too_old[@]} != 0 ]] || ! descends_from ubuntu || hint=$'\nMany packages are in Ubuntu\'s component universe: sudo add-apt-repository universe'
-    [[ ${apt_is_updated:-} != partly ]] || hint=$'\nA source that apt could not read may have them. Mend it, and try again.'
+    [[ ${apt_is_updated:-} != partly ]] || hint=$(source_hint)
     refuse_system "nothing was installed, because ${system:-this system} lacks these packages:
 
 $(printf '  %s\n' "${too_old[@]}" "${absent[@]/%/, which apt does not offer}")
@@ -231,7 +264,7 @@ install_idle() {
   for name in "${left_out[@]}"; do say "skipped $name: apt does not offer it, and it is optional"; done
   [[ ${#chosen[@]} == 0 ]] && return
   say "installing ${chosen[*]}"
-  run_apt install "${chosen[@]}" || die "could not install ${chosen[*]}"
+  run_apt install ${dead_sources:+"--without=$dead_sources"} "${chosen[@]}" || die "could not install ${chosen[*]}$(source_hint)"
 }
 
 # install_packages KIND...: installs the missing packages that cluster/packages.txt lists for these kinds.

@@ -5,12 +5,14 @@ The real apt and dpkg install made-up packages into a folder (DPKG_ROOT). A copy
 
 import contextlib
 import fcntl
+import gzip
 import hashlib
 import os
 import pathlib
 import pty
 import shutil
 import signal
+import socket
 import subprocess
 import sys
 import unittest
@@ -88,7 +90,7 @@ class Installing(unittest.TestCase):
         shutil.copytree(ROOT / "cluster", self.copy / "cluster")
         write(self.copy / "cluster/packages.txt", "postgresql-15 build\n")
         for name in ("usr/sbin", "etc/apt/apt.conf.d", "etc/apt/preferences.d", "var/lib/dpkg/updates", "var/lib/apt/lists/partial",
-                     "var/cache/apt/archives/partial", "var/log/apt"):
+                     "var/cache/apt/archives/partial", "var/log/apt", "tmp"):
             (self.root / name).mkdir(parents=True)
         for name, text in {"var/lib/dpkg/status": "", "sbin/init": "", "etc/os-release": "ID=debian\n", "password": "\n" * 9}.items():
             write(self.root / name, text)
@@ -98,12 +100,13 @@ class Installing(unittest.TestCase):
               f'Dir::Bin::dpkg "{work}/bin/dpkg"; APT::Sandbox::User "root";\n')
         write(self.sources, f"deb [trusted=yes] file:{self.archive} ./\n")
         self.env = {"PATH": f"{work}/bin:{os.environ['PATH']}", "APT_CONFIG": str(work / "apt.conf"), "DPKG_ROOT": str(self.root),
-                    "DPKG_ADMINDIR": str(self.root / "var/lib/dpkg"), "FASTPATH_OS_RELEASE": str(self.root / "etc/os-release")}
+                    "DPKG_ADMINDIR": str(self.root / "var/lib/dpkg"), "FASTPATH_OS_RELEASE": str(self.root / "etc/os-release"),
+                    "TMPDIR": str(self.root / "tmp")}
         write(self.archive / "Packages", self.package("postgresql-15", "Depends: library\n", MAINTAINER_SCRIPT) + self.package("library"))
         self.addCleanup(self.go_on)
 
-    def package(self, name, more="", script=None):
-        control = f"Package: {name}\nVersion: 1\nArchitecture: all\nMaintainer: -\nDescription: -\n{more}"
+    def package(self, name, more="", script=None, version=1):
+        control = f"Package: {name}\nVersion: {version}\nArchitecture: all\nMaintainer: -\nDescription: -\n{more}"
         write(self.archive / name / "DEBIAN/control", control)
         (self.archive / name / "DEBIAN").chmod(0o755)
         for step in ("preinst", "postinst") if script else ():
@@ -111,6 +114,27 @@ class Installing(unittest.TestCase):
         subprocess.run(["dpkg-deb", "-Znone", "--build", self.archive / name], check=True, capture_output=True)
         built = (self.archive / f"{name}.deb").read_bytes()
         return f"{control}Filename: ./{name}.deb\nSize: {len(built)}\nSHA256: {hashlib.sha256(built).hexdigest()}\n\n"
+
+    def add_dead_source(self, name, version, scheme="file"):
+        """The source offers this package, and apt keeps its list. Nothing accepts connections at its port."""
+        other, lists = self.archive.with_name("other"), self.root / "var/lib/apt/lists"
+        good, self.archive = self.archive, other
+        index = self.package(name, version=version).encode()
+        self.archive = good
+        (other / "Packages.gz").write_bytes(packed := gzip.compress(index))
+        write(other / "Release", "Date: Thu, 01 Jan 2015 00:00:00 UTC\nSHA256:\n" + "".join(
+            f" {hashlib.sha256(text).hexdigest()} {len(text)} {file}\n" for file, text in (("Packages", index), ("Packages.gz", packed))))
+        address = f"file:{other}"
+        write(self.sources, f"{self.sources.read_text()}deb [trusted=yes] {address} ./\n")
+        subprocess.run(["apt-get", "update"], env=self.env, check=True, capture_output=True)
+        shutil.rmtree(other)
+        if scheme == "http":
+            (closed := self.enterContext(socket.socket())).bind(("127.0.0.1", 0))
+            host = f"127.0.0.1:{closed.getsockname()[1]}"
+            write(self.sources, self.sources.read_text().replace(address, address := f"http://{host}"))
+            write(self.root / "etc/apt/apt.conf.d/retries", 'Acquire::Retries "0";\n')
+            next(lists.glob("*other_._Packages")).rename(lists / f"{host}_._Packages")
+        return address
 
     def up(self, data="data"):
         return Terminal([self.copy / "cluster/up", "--data", self.copy / data], self.env)
@@ -138,7 +162,7 @@ class Installing(unittest.TestCase):
         self.go_on()
 
     def traces(self):
-        patterns = ("usr/sbin/*", "var/lib/fastpath*", "enabled-*", "active-*", "restarted-*")
+        patterns = ("usr/sbin/*", "var/lib/fastpath*", "enabled-*", "active-*", "restarted-*", "tmp/fastpath*")
         return {path.name for pattern in patterns for path in self.root.glob(pattern)}
 
     def assert_installed(self, *traces):
@@ -245,6 +269,36 @@ class Installing(unittest.TestCase):
         self.assertRegex(self.up().end(), "(?s)archive-gone.*apt does not offer.*could not read")
         write(self.sources, dead + good)
         self.assertIn("going on", self.assert_up_installs())
+
+    def assert_up_avoids(self, name, version, scheme="file"):
+        write(self.copy / "cluster/packages.txt", "postgresql build\n")
+        address = self.add_dead_source(name, version, scheme)
+        sources = self.sources.read_text()
+        self.assertRegex(self.assert_up_installs(), f"going on without.*{address}")
+        self.assertEqual(self.sources.read_text(), sources)
+        self.assertIn(address, subprocess.check_output(["apt-cache", "policy", name], env=self.env, text=True))
+
+    def test_the_old_list_of_a_dead_source_has_a_better_package(self):
+        self.assert_up_avoids("postgresql-17", 1)
+
+    def test_the_old_list_of_a_dead_source_has_a_newer_version(self):
+        write(self.root / "etc/apt/apt.conf.d/packed", 'Acquire::GzipIndexes "true";\n')  # As in Docker's images.
+        self.assert_up_avoids("postgresql-15", 2)
+
+    def test_the_old_list_of_a_server_that_is_down_has_a_newer_dependency(self):
+        self.assert_up_avoids("library", 2, "http")
+
+    def test_a_dead_source_is_named_if_only_its_old_list_has_a_package(self):
+        write(self.copy / "cluster/packages.txt", "rare build\n")
+        address = self.add_dead_source("rare", 1)
+        self.assertRegex(self.up().end(), f"(?s)rare, which apt does not offer.*could not read.*{address}.*Mend")
+        self.assertEqual(self.traces(), set())
+
+    def test_a_dead_source_is_named_if_only_its_old_list_has_a_dependency(self):
+        write(self.archive / "Packages", self.package("postgresql-15", "Depends: rare\n"))
+        address = self.add_dead_source("rare", 1)
+        self.assertRegex(self.up().end(), f"(?s)could not install postgresql-15.*could not read.*{address}.*Mend")
+        self.assertEqual(self.traces(), set())
 
     def test_it_waits_for_each_lock_of_another_package_manager(self):
         for lock in ("lib/apt/lists/lock", "lib/dpkg/lock-frontend", "cache/apt/archives/lock"):
