@@ -20,17 +20,22 @@ export const oneAtATime = (visit, form, problem) => async (action) => {
 
 export const problemBox = () => el("div.problem", { role: "alert" });
 
+/** @returns {boolean} */
+export const hasUnsavedText = () => [...document.querySelectorAll("dialog")].some((dialog) => dialog.keep());
+
 // A browser ignores the second refusal of a dialog's "cancel", so the key itself is held back.
 listen(window, {
   keydown(event) {
     if (event.key === "Escape" && [...document.querySelectorAll("dialog")].at(-1)?.stays()) event.preventDefault();
   },
+  beforeunload: (event) => hasUnsavedText() && event.preventDefault(),
 });
 
 // The caller fills `form`. Escape does not close the dialog while an action runs, or while `keep` returns true.
+// `keep` also holds the user on the page.
 export function openDialog(visit, title, fill, keep = () => false) {
   const [form, problem] = [el("form"), problemBox()];
-  const dialog = el("dialog", { ariaLabel: title, stays: () => Boolean(form.ariaBusy) || keep() }, form);
+  const dialog = el("dialog", { ariaLabel: title, keep, stays: () => Boolean(form.ariaBusy) || keep() }, form);
   const refocus = markFocus(document.querySelector("main"));
   const close = () => {
     dialog.close();

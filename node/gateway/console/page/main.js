@@ -2,6 +2,7 @@
 import { connect, mustSignIn, session, signIn, signOut } from "./api.js";
 import { backups } from "./backups.js";
 import * as clusterPages from "./cluster.js";
+import { hasUnsavedText } from "./dialog.js";
 import { byId, el, empty, listen, markFocus, update } from "./dom.js";
 import { items } from "./items.js";
 import { pair } from "./pair.js";
@@ -17,6 +18,7 @@ const view = byId("view");
 const form = byId("sign-in");
 let visits = 0;
 let shownPage;
+let shownAddress;
 let noticeTimer;
 
 function complain(text) {
@@ -89,6 +91,7 @@ function show() {
   for (const dialog of document.querySelectorAll("dialog")) dialog.remove();
   const refocus = page === shownPage ? markFocus(view) : () => {};
   shownPage = page;
+  shownAddress = location.href;
   tell("");
   view.replaceChildren();
   complain("");
@@ -129,11 +132,17 @@ addEventListener("click", (event) => {
 addEventListener("keydown", (event) => {
   if (event.key !== "Enter") return;
   const inText = event.target.matches("textarea");
-  const submits = inText && (event.ctrlKey || event.metaKey);
+  // Not on a button such as Cancel, which has the focus when a question opens.
+  const submits = event.target.form && event.target.type !== "button" && (event.ctrlKey || event.metaKey);
   if (submits || (event.repeat && !inText)) event.preventDefault(); // A held key acts once.
   if (submits && !event.repeat) event.target.form.requestSubmit();
 }, true);
 listen(byId("sign-out"), { click: () => leave("") });
 byId("unencrypted").hidden = isSecureContext;
-addEventListener("hashchange", show);
+// A page cannot refuse Back or Forward, so it returns to its address.
+addEventListener("hashchange", () => {
+  if (!hasUnsavedText()) return show();
+  if (location.href !== shownAddress) history.pushState(null, "", shownAddress);
+  return tell("The item has unsaved changes. Save it, or discard them with Close.");
+});
 connect().then(show, (error) => complain(error.message));

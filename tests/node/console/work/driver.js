@@ -15,8 +15,8 @@ export const stored = (table) => fastpath(`--typed export --quiet ${table} -`).s
 // The browser reaches nothing but the node.
 export const browser = await chromium.launch({ executablePath: CHROMIUM,
   args: ["--no-proxy-server", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "--disable-gpu"] });
-// A small window is drawn faster.
-export const page = await browser.newPage({ viewport: { width: 640, height: 600 } });
+// A small window is drawn faster. A page that owns its context would close without asking.
+export const page = await (await browser.newContext({ viewport: { width: 640, height: 600 } })).newPage();
 page.setDefaultTimeout(60000);
 
 // An open dialog hides all that is behind it.
@@ -33,8 +33,9 @@ const shown = () => page.locator("#view > *, #problem:visible").first().waitFor(
 
 export const reload = () => page.reload().then(shown);
 
-// Enters the page's address.
+// Enters the page's address. An open editor may refuse that, so it is closed first.
 export async function visit(name, parameters = {}) {
+  if (await field("Attributes").count() > 0) await press("Close");
   const address = `http://${CONSOLE}/#${name}?${new URLSearchParams(parameters)}`;
   if (address === page.url()) return reload();
   const change = await page.evaluateHandle(() => ({ seen: new Promise((done) => addEventListener("hashchange", () => done())) }));

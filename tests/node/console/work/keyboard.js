@@ -1,8 +1,8 @@
 // Work without a mouse: Tab, Enter, Escape, the shortcuts, paste and undo.
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import { paste } from "../person.js";
-import { closed, control, fastpath, field, intercept, page, picture, press, put, refused, sees, stored, visit } from "./driver.js";
+import { paste, type } from "../person.js";
+import { closed, control, fastpath, field, intercept, page, picture, press, put, refused, reload, sees, stored, visit } from "./driver.js";
 
 const { keyboard } = page;
 const text = () => field("Attributes").inputValue();
@@ -129,6 +129,53 @@ export const keyboardSteps = {
     await enter("a");
     await sees("dialog pre", '"id": "a"');
     await keys("Escape");
+    await closed();
+  },
+  async "Ctrl+Enter works in every field, and confirms no question"() {
+    await visit("partiql", { table: "typed" });
+    await type(field("Statement"), "UPDATE typed SET n = ? WHERE id = 'a'");
+    await type(field("Parameters, one for each ?"), "[7]");
+    await keys("Control+Enter");
+    await sees("#view", "was executed");
+    assert.equal(stored("typed")[0].n.N, "7");
+    await keys("Tab", "Control+Enter");
+    await sees("dialog", "Run it again?");
+    await keys("Control+Enter");
+    await keys("Escape");
+    await closed();
+    await visit("items", { table: "typed" });
+    await openItem();
+    await keys("Shift+Tab", "Control+Enter");
+    await sees("#notice", "nothing to save");
+  },
+  async "Back, Forward, a reload and closing the tab discard no changes"() {
+    await visit("tables");
+    await visit("items", { table: "typed" });
+    const address = page.url();
+    await visit("settings", { table: "typed" });
+    await page.goBack();
+    await openItem();
+    await type(field("Attributes"), '{"id": "a", "n": 8}');
+    for (const move of ["goForward", "goBack", "goBack"]) {
+      await page[move]();
+      await page.waitForURL(address);
+      await sees("#notice", "unsaved changes");
+    }
+    await enter("Delete"); // The editor is no longer the front dialog.
+    for (const leave of [() => page.evaluate(() => void setTimeout(() => location.reload())), () => page.close({ runBeforeUnload: true })]) {
+      const [question] = await Promise.all([page.waitForEvent("dialog"), leave()]);
+      assert.equal(question.type(), "beforeunload");
+      await question.dismiss();
+    }
+    await keys("Escape");
+    await enter("Save");
+    await closed();
+    assert.equal(stored("typed")[0].n.N, "8");
+    await sees("td", /^8$/);
+    await openItem();
+    await reload();
+    await openItem();
+    await page.goBack();
     await closed();
   },
   async "Escape closes every dialog of the settings, and the focus returns"() {

@@ -14,7 +14,8 @@ after(() => browser.close());
 
 test("the daily work", async () => {
   const wrong = [];
-  for (const event of ["pageerror", "dialog"]) page.on(event, (what) => wrong.push(what));
+  page.on("pageerror", (error) => wrong.push(error));
+  page.on("dialog", (dialog) => dialog.type() === "beforeunload" || wrong.push(dialog));
   page.on("console", (message) => /Content Security Policy|Trusted/.test(message.text()) && wrong.push(message.text()));
   await signIn(readFileSync(process.env.FASTPATH_KEY_FILE, "utf8"));
   const steps = { ...tableSteps, ...itemSteps, ...searchSteps, ...keyboardSteps, ...pairSteps, ...rightsSteps };
