@@ -12,7 +12,7 @@
 namespace fastpath::hybrid {
 namespace {
 
-constexpr std::chrono::seconds kRetryRefusedEvery{2};
+constexpr std::chrono::seconds kAskForConsentEvery{2};
 constexpr std::chrono::seconds kNewPairAwaitsSearch{8};  // Less than `/livez` allows.
 // Counted from the beginning of the search, so that a large table seldom delays the stream.
 constexpr std::chrono::seconds kStreamAwaitsSearch{3};
@@ -75,7 +75,7 @@ Names Mappings::ClearClaims(const api::Table& table, std::vector<Entry*>& entrie
     if (answer.ok()) {
       entry.target = answer->refusal;
       entry.unfenced = false;
-      entry.due = Clock::now() + kRetryRefusedEvery;
+      entry.due = Clock::now() + kAskForConsentEvery;
     } else {
       entry.withheld = NamesWithout(claimants[i].claims.writes, entry.record.led);
       NoteUnready(entry, answer.status());

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/call_report.h"
 #include "client/fork.h"
 #include "client/internal/io/terminate.h"
 
