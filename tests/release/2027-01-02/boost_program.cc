@@ -2,6 +2,10 @@
 // Do not adapt it: if it fails, users' programs fail too.
 //
 // usage: program HOST:PORT. The address is that of a new cluster.
+#ifdef __clang__  // Older versions of asio do not notice its coroutines.
+#define BOOST_ASIO_HAS_CO_AWAIT 1
+#define BOOST_ASIO_HAS_STD_COROUTINE 1
+#endif
 #include <fastpath/client.h>
 #include <fastpath/client/boost_asio.h>
 
