@@ -40,7 +40,7 @@ class Clearances {
   using Task = std::packaged_task<absl::StatusOr<Answers>()>;
   struct Search {
     std::future<absl::StatusOr<Answers>> running;
-    absl::Status failure;  // Of the last one.
+    absl::Status failure;  // The last search's error.
   };
 
   const Answer* Find(const Claimant& claimant) const;

@@ -173,7 +173,7 @@ class Mappings {
     bool suspended = false;    // It needs a copy, which waits for that.
     bool unfenced = false;     // Its table had no projected row before it was prepared.
     Names withheld = {};       // New attributes that it may not write until a search has ended.
-    Clearance clearance = {};  // Of its latest claims.
+    Clearance clearance = {};  // The answer to its latest claims.
 
     std::string copied_run = {};  // This copy lacks only its sweep.
     bool sweeps_alone = false;

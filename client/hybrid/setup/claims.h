@@ -1,5 +1,5 @@
-// What a mapping would begin to do to an existing table of Fastpath. A mapping that only goes on as
-// before has no claims. foreign_values.h finds out whether a claim harms the values of programs.
+// A mapping's claims are its new effects on an existing table of Fastpath. One that only goes on as
+// before has none. foreign_values.h finds out whether a claim harms the values of programs.
 //
 // Pure.
 #pragma once

@@ -1,4 +1,4 @@
-// What a search for foreign values (foreign_values.h) has found out about one mapping so far.
+// The findings about one mapping during a search for foreign values (foreign_values.h).
 //
 // Pure. Ownership: the claimant outlives it.
 #pragma once
@@ -30,7 +30,7 @@ struct Contest {
     uint64_t null = 0;     // or is NULL.
     uint64_t lacking = 0;  // Items without it, whose column has a value.
   };
-  // What the mapping keeps if a sample of items fits the rows.
+  // The mapping keeps these things if a sample of items fits the rows.
   enum class Sample : uint8_t {
     kNone,
     kProtected,  // The attributes that a forgotten mapping protects, if the values resemble.

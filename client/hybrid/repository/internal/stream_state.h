@@ -1,5 +1,5 @@
-// What a repository can learn about the pair's stream: from the replication slot, and from the
-// pair's records (state/records.h).
+// The state of the pair's stream, as a repository learns it: from the replication slot, and from
+// the pair's records (state/records.h).
 //
 // Threads: any; calls block. `pin` is null, or an open transaction whose connection is to be used.
 #pragma once
