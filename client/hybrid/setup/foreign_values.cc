@@ -279,15 +279,18 @@ class ForeignSearch {
     return rows.ok() || again ? rows : FoundRows();
   }
 
-  // A seed replaces a draft only when its row is inserted. And rows show which of the guessed
-  // attributes are new.
+  // A seed replaces a draft only when its row is inserted. `shared_table` promises that the other
+  // writers' keys never get a row. And rows show which of the guessed attributes are new.
   absl::Status AskRows(Contest& contest, std::vector<Contested>& contested) {
     const auto weighs = [&](const Contested& each) {
       return contest.guesses && (each.own || contest.samples == Sample::kImport);
     };
+    const bool shares = contest.mapping().shared_table && fenced();
+    Names asked = contest.open.seeds;
+    if (shares) asked.insert(asked.end(), contest.owned().begin(), contest.owned().end());
     std::vector<RowKey> keys;
     for (const Contested& each : contested) {
-      if (each.row && (weighs(each) || !NamesAmong(each.attributes, contest.open.seeds).empty()))
+      if (each.row && (weighs(each) || !NamesAmong(each.attributes, asked).empty()))
         keys.push_back(*each.row);
     }
     const absl::StatusOr<FoundRows> rows = FindRows(contest, std::move(keys));
@@ -296,6 +299,7 @@ class ForeignSearch {
     const Names guessed = NamesWithout(contest.known, {guarded.begin(), guarded.end()});
     for (Contested& each : contested) {
       const auto row = rows->find(KeyBytes(each.key));
+      if (row == rows->end() && shares) each.row.reset();
       if (row == rows->end() || !row->second.fits) continue;
       each.attributes = NamesWithout(std::move(each.attributes), contest.open.seeds);
       if (weighs(each)) contest.Weigh(guessed, each.key, *each.item, row->second.item.values);
