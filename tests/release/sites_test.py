@@ -22,9 +22,10 @@ from sites import ARCHIVE_WAIT_S, archived_items, archives_of, await_moment, sta
 def check_global_table(regions, expected):
     table, items = expected["table"], expected["merged"]
     assert regions.converged(table) == items, regions.converged(table)
-    for region in regions:
-        region.fastpath("item", "increment", table, "n", "--key", json.dumps(items[0]["id"]))
-    assert regions.converged(table) == [{**items[0], "n": items[0]["n"] + 2}, *items[1:]], regions.converged(table)
+    # The amounts differ. With equal ones the regions would agree before either had the other's increment.
+    for amount, region in zip((1, 2), regions):
+        region.fastpath("item", "increment", table, "n", "--by", str(amount), "--key", json.dumps(items[0]["id"]))
+    assert regions.converged(table) == [{**items[0], "n": items[0]["n"] + 3}, *items[1:]], regions.converged(table)
     regions[0].fastpath("region", "verify", table)
     for answer in expected.get("answers", []):
         check_answer(answer, regions[0].run(*answer["run"]))

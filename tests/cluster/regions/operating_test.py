@@ -141,11 +141,11 @@ class RegionsTest(unittest.TestCase):
 
     def test_a_backup_restores_as_a_regional_table_that_can_become_global(self):
         east, west = self.start()
-        for region in (east, west):
+        for region, likes in ((east, "3"), (west, "7")):  # With equal amounts they would agree too early.
             put(region, "posts", id=f"from {region.name}")
             put(region, "posts", id=f"deleted in {region.name}")
             region.fastpath("item", "delete", "posts", "--key", json.dumps(f"deleted in {region.name}"))
-            region.fastpath("item", "increment", "posts", "likes", "5", "--key", '"counted"')
+            region.fastpath("item", "increment", "posts", "likes", likes, "--key", '"counted"')
         saved = [{"id": "counted", "likes": 10}, {"id": "from east"}, {"id": "from west"}]
         self.assertEqual(self.regions.converged("posts"), saved)
         east.fastpath("backup", "create", self.data / "backups")
