@@ -58,6 +58,8 @@ struct StreamPage {
   // Not 0: a newer stream with this space has replaced this one. It begins in the shards that have
   // no successors here. Changes between the two streams are in neither.
   uint32_t replaced_by = 0;
+  bool locked = false;    // Only of a journal, like `bound`.
+  uint64_t log_time = 0;  // The group's, when it answered.
 
   bool more() const { return after < last; }
 };

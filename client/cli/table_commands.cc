@@ -347,6 +347,8 @@ void AddChangeCommands(CLI::App& table, Context& context, Exit& exit) {
   sub->add_flag(
       "--no-fresh", update->writes.no_fresh,
       "Consistent reads no longer wait for PostgreSQL. For a table that has left its pair");
+  sub->add_flag("--no-sql-copy", update->writes.no_sql_copy,
+                "Keep no journal for a copy in PostgreSQL. For a table whose pair is gone");
   AddBudgetSettings(*sub, update->budget);
   sub->callback([&, update] {
     if (update->protection.empty() && !update->sets_ttl() && !update->project &&

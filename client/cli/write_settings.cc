@@ -139,6 +139,10 @@ bool PlanWriteSettings(const WriteSettings& settings, const api::Table& table,
     changes.push_back({.result = "has no fresh reads, unless a running pair sets them again"});
     changes.back().request.set_fresh_pair("");
   }
+  if (settings.no_sql_copy) {
+    changes.push_back({.result = "has no SQL copy, unless a running pair begins it again"});
+    changes.back().request.set_sql_copy(false);
+  }
   if (!settings.read_only.empty()) {
     const bool on = settings.read_only == "on";
     changes.push_back({.result = on ? "is read-only" : "takes writes"});
@@ -163,6 +167,7 @@ void DescribeWriteSettings(JsonWriter& json, const api::Table& table) {
   if (table.read_only()) json.Name("read_only").Bool(true);
   if (table.needs_project_right()) json.Name("needs_project_right").Bool(true);
   if (!table.fresh_pair().empty()) json.Name("fresh_pair").String(table.fresh_pair());
+  if (table.sql_copy()) json.Name("sql_copy").Bool(true);
   if (table.recovery_days() != 0) json.Name("recovery_days").Number(table.recovery_days());
   if (table.has_stream()) DescribeStream(json.Name("stream"), table.stream());
   if (const auto& earlier = table.earlier_streams(); !earlier.empty()) {

@@ -17,9 +17,10 @@ namespace fastpath::client::cli {
 struct WriteSettings {
   std::string stream;
   uint64_t keep_s = 0;
-  // Only `table update` has these two.
+  // Only `table update` has these three.
   bool drop_earlier_streams = false;
   bool no_fresh = false;
+  bool no_sql_copy = false;
   std::vector<std::string> write_behind;
   bool no_write_behind = false;
   uint64_t limit_bytes = 0;
@@ -33,7 +34,7 @@ struct WriteSettings {
   }
   bool any() const {
     return sets_stream() || drop_earlier_streams || sets_write_behind() || !read_only.empty() ||
-           !needs_project_right.empty() || recovery_days.has_value() || no_fresh;
+           !needs_project_right.empty() || recovery_days.has_value() || no_fresh || no_sql_copy;
   }
 };
 

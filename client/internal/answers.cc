@@ -198,6 +198,8 @@ Result<StreamPage> StreamPageOf(const Answer& answer, const std::string& table) 
   page.parent = got.parent();
   page.before_stream = got.before_stream();
   page.bound = got.bound();
+  page.locked = got.locked();
+  page.log_time = answer.reply.log_time();
   page.replaced_by = got.replaced_by();
   page.witness = got.witness();
   page.records.reserve(static_cast<size_t>(got.records_size()));

@@ -79,6 +79,12 @@ std::vector<uint32_t> Feed::SuccessorsIfFinished(uint32_t shard) const {
   return known.finished ? known.successors : std::vector<uint32_t>();
 }
 
+ShardPositions Feed::Positions() const {
+  ShardPositions positions;
+  for (const auto& [id, shard] : shards_) positions[id] = *shard.position;
+  return positions;
+}
+
 void Feed::Pause(uint32_t shard, bool paused) {
   if (std::exchange(shards_.at(shard).paused, paused) && !paused) Serve();
 }
@@ -168,8 +174,9 @@ void Feed::Read(uint32_t id, bool past_gap) {
   if (!shard.position && !options_.from_oldest) read.Newest();
   if (shard.position && !past_gap) {
     read.Space(shard.position->space).After(shard.position->after).Witness(shard.position->witness);
-    read.WaitFor(std::max(options_.poll, kShortestPoll));
+    if (!options_.until_now) read.WaitFor(std::max(options_.poll, kShortestPoll));
   }
+  read.journal = journal_;
   client_.ReadStream(table_, id, read)
       .Then([self = shared_from_this(), id, past_gap, generation = shard.generation,
              sent = clock_->Monotonic()](Result<StreamPage> page) {
@@ -197,6 +204,7 @@ void Feed::OnRead(uint32_t id, bool past_gap, int64_t sent, Result<StreamPage> p
   const bool gone = page.code() == api::TRIMMED || page.code() == api::STREAM_NOT_FOUND;
   const bool undone = page.code() == api::OTHER_HISTORY;
   if (lost_history_) return;
+  if (journal_ && !page.ok()) return Fail(page.failure());
   if (undone) CheckHistory();
   // The check will make a reader begin again. A worker may have its position from another worker.
   if (undone && !finished_) return ReadLater(id);

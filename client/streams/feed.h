@@ -1,7 +1,7 @@
 // Reads some shards of a stream, and hands their pages to waiting callers. A shard's next page is
 // read only when the last one is done. That keeps the order, and bounds memory. A shard that a
 // split has closed is finished before its successors begin, and an earlier stream before the next
-// one. This is the common part of StreamReader and Subscription.
+// one. This is the common part of StreamReader, Subscription and the pair's reader of journals.
 //
 // Threads: the client's, unless a method says otherwise. Create it with std::make_shared.
 #pragma once
@@ -36,6 +36,8 @@ struct ShardPosition {
   }
 };
 
+using ShardPositions = std::map<uint32_t, ShardPosition>;
+
 // The shards that continue no other, ascending. Splits may have closed them.
 std::vector<uint32_t> RootShards(const api::Map& map);
 
@@ -51,6 +53,8 @@ class Feed : public std::enable_shared_from_this<Feed> {
   void LeaveSuccessorsTo(std::function<void()> finished) { finished_ = std::move(finished); }
   // A page that is not full is read again during this time, before it is handed out.
   void GatherFor(Milliseconds window) { window_ = window; }
+  // Reads the table's journal, from positions. Each refusal reaches Next as it is, also a gap.
+  void ReadJournal() { journal_ = true; }
   // Starts to read a shard. Without a position it starts where the options say, and the feed has
   // started once all such shards have answered.
   void Add(uint32_t shard, std::optional<ShardPosition> position = {}, uint64_t fence = 0);
@@ -64,6 +68,7 @@ class Feed : public std::enable_shared_from_this<Feed> {
   // Whether a batch of the shard was handed out and is not done.
   bool Busy(uint32_t shard) const { return shards_.at(shard).ticket != 0; }
   ShardPosition PositionOf(uint32_t shard) const { return *shards_.at(shard).position; }
+  ShardPositions Positions() const;  // REQUIRES: each shard has a position.
   // The shard's successors if it is finished, otherwise none.
   std::vector<uint32_t> SuccessorsIfFinished(uint32_t shard) const;
 
@@ -158,6 +163,7 @@ class Feed : public std::enable_shared_from_this<Feed> {
   std::multiset<int64_t> caught_up_times_;  // One of each shard.
   std::atomic<int64_t> caught_up_at_ = StreamReader::kNever;
   int64_t until_us_ = INT64_MAX;
+  bool journal_ = false;
   bool started_ = false;
   bool expects_shards_ = false;
   bool checks_shards_ = false;

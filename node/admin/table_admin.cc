@@ -198,6 +198,7 @@ void TableAdmin::UpdateTable(const api::Request& request, const api::AuditEntry&
     }
   }
   if (!update.fresh_pair().empty() && RefusedUnlessAllKnow(kFreshReads, done)) return;
+  if (update.sql_copy() && RefusedUnlessAllKnow(kSqlCopy, done)) return;
   if (update.ttl().grace_s() != 0 && RefusedUnlessAllKnow(kTtlGrace, done)) return;
   // Until all nodes are upgraded, a new stream deletes the closed one.
   std::optional<partition::Refusal> cannot_keep;

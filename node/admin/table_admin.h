@@ -43,6 +43,7 @@ class TableAdmin {
   };
   static constexpr Feature kFreshReads{partition::kFreshVersion, "fresh reads"};
   static constexpr Feature kTtlGrace{partition::kGraceVersion, "a TTL grace"};
+  static constexpr Feature kSqlCopy{partition::kSqlCopyVersion, "a table's copy in SQL"};
 
   struct TableWaiter {
     api::Table table;  // As it was when the change began.

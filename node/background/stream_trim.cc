@@ -94,8 +94,10 @@ StreamTrim::Shares StreamTrim::Measure() {
 }
 
 // A global table's peers acknowledge all the time, so cuts without need would be many and small.
+// A SQL copy acknowledges nothing, since a restore of PostgreSQL takes its position back.
 StreamTrim::Spare StreamTrim::SpareOf(const Replica& replica, const api::Table& table,
                                       const partition::Tally& tally, const Shares& shares) {
+  if (table.sql_copy()) return {};
   if (!shares.crowded && (table.has_regions() || tally.bytes <= shares.archived)) return {};
   Spare spare{.through = UINT64_MAX, .before = UINT64_MAX};
   if (table.recovery_days() != 0) spare.through = replica.ArchivedOf(table.journal().space());

@@ -16,7 +16,7 @@ namespace {
 void MakeRegional(api::Table& table) {
   if (table.restoring().starts_with(model::kJoinPrefix)) table.set_restoring(model::kAbandonedJoin);
   table.clear_regions();
-  if (table.recovery_days() == 0) table.clear_journal();
+  if (table.recovery_days() == 0 && !table.sql_copy()) table.clear_journal();
 }
 
 std::string NoteOnLeaving(const api::Table& table) {

@@ -56,7 +56,8 @@ bool CopiesItems(const api::Request& request) {
   const api::UpdateTableRequest& change = request.update_table();
   return request.region().has_add() || request.region().has_rejoin() ||
          !change.regions().next().members().empty() || change.recovery_days() != 0 ||
-         change.write_behind().items() || !change.write_behind().attributes().empty();
+         change.sql_copy() || change.write_behind().items() ||
+         !change.write_behind().attributes().empty();
 }
 
 std::string WarningOfCopyingKeys(const google::protobuf::RepeatedPtrField<api::AccessKey>& keys,

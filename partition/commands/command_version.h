@@ -11,7 +11,7 @@
 namespace fastpath::partition {
 
 // The highest command version this binary can apply and propose.
-inline constexpr uint32_t kCommandVersion = 27;
+inline constexpr uint32_t kCommandVersion = 28;
 // Has writes, tables and members.
 inline constexpr uint32_t kFirstVersion = 1;
 // Adds Purge.
@@ -125,11 +125,13 @@ inline constexpr uint32_t kSharedLockVersion = 26;
 inline constexpr uint32_t kPaceVersion = 26;
 // A group's limits grow with its share of the keys.
 inline constexpr uint32_t kKeyShareVersion = 27;
+// A table can have a journal for its copy in PostgreSQL: adds Table.sql_copy.
+inline constexpr uint32_t kSqlCopyVersion = 28;
 
 // Whether the change is about an index.
 bool ChangesIndexes(const api::UpdateTableRequest& change);
 // Whether it sets the stream, the recovery window, write-behind, read-only, needs_project_right,
-// fresh_pair, regions or counters, drops the earlier streams, or ends a restore.
+// fresh_pair, sql_copy, regions or counters, drops the earlier streams, or ends a restore.
 bool ChangesWrites(const api::UpdateTableRequest& change);
 
 // The lowest version that knows the request's rights and budget.

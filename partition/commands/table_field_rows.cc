@@ -141,6 +141,10 @@ constexpr TableField kFieldsOfTable[] = {
     {.number = api::Table::kTtlGraceSFieldNumber, .version = kGraceVersion,
      .set_by = SetBy::kCreator, .kept_by = KeptBy::kAll, .identifies = true,
      .in_plain_copy = false, .restored_at = RestoredAt::kCreation, .restore = nullptr},
+    // The pair's daemon sets it again on a restored table.
+    {.number = api::Table::kSqlCopyFieldNumber, .version = kSqlCopyVersion,
+     .set_by = SetBy::kLater, .kept_by = KeptBy::kAll, .identifies = false,
+     .in_plain_copy = false, .restored_at = RestoredAt::kNever, .restore = nullptr},
 };
 
 constexpr TableField kFieldsOfIndex[] = {

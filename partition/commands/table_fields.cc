@@ -135,6 +135,8 @@ uint32_t VersionOfUpdateCase(const api::UpdateTableRequest& change) {
       return kEarlierStreamsVersion;
     case Change::kFreshPair:
       return kFreshVersion;
+    case Change::kSqlCopy:
+      return kSqlCopyVersion;
   }
   return kTableUpdateVersion;
 }
@@ -242,6 +244,7 @@ api::Table SavedInBackups(api::Table table) {
   for (api::Index& index : *table.mutable_indexes()) index = DefinitionOf(index);
   if (table.recovery_days() == 0) table.clear_journal();
   table.clear_earlier_streams();
+  table.clear_sql_copy();
   return table;
 }
 

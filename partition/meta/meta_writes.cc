@@ -47,12 +47,12 @@ absl::Status SetStream(const api::UpdateTableRequest& change, api::Table& now) {
   return absl::OkStatus();
 }
 
-// Recovery needs a journal with images, and regions need one with keys at least. The journal stays
-// while its view does, so that neither the archive nor a link has a gap.
+// Recovery and a SQL copy need a journal with images, and regions need one with keys at least. The
+// journal stays while its view does, so that none of its readers has a gap.
 void FitJournal(api::Table& now) {
-  const bool archived = now.recovery_days() != 0;
-  if (!archived && !now.has_regions()) return now.clear_journal();
-  const api::Stream::View view = archived ? api::Stream::NEW_IMAGE : api::Stream::KEYS_ONLY;
+  const bool images = now.recovery_days() != 0 || now.sql_copy();
+  if (!images && !now.has_regions()) return now.clear_journal();
+  const api::Stream::View view = images ? api::Stream::NEW_IMAGE : api::Stream::KEYS_ONLY;
   if (now.journal().view() != view) now.clear_journal();
   now.mutable_journal()->set_view(view);
   now.mutable_journal()->set_keep_seconds(model::kStreamKeepSeconds);
@@ -114,7 +114,12 @@ bool Meta::ChangeWrites(const api::UpdateTableRequest& change, Stamp stamp, api:
   } else if (change.has_write_behind()) {
     SetWriteBehind(change.write_behind(), now);
   } else if (change.has_recovery_days()) {
+    // An archive is named by its journal, so the two begin and end together.
+    if ((change.recovery_days() == 0) != (now.recovery_days() == 0)) now.clear_journal();
     now.set_recovery_days(change.recovery_days());
+    FitJournal(now);
+  } else if (change.has_sql_copy()) {
+    now.set_sql_copy(change.sql_copy());
     FitJournal(now);
   } else if (change.has_regions()) {
     valid = SetRegions(change.regions(), now);

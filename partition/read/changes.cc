@@ -120,7 +120,10 @@ std::optional<Refusal> BeginStreamPage(const GroupState& state, const api::Table
   }
   if (auto witness = WitnessOfShard(state, splits)) *page.mutable_witness() = *std::move(witness);
   DescribeShard(state, *stream, splits, page);
-  if (request.journal() && !page.closed()) page.set_bound(BoundOfJournal(state, table));
+  if (request.journal() && !page.closed()) {
+    page.set_bound(BoundOfJournal(state, table));
+    page.set_locked(page.bound() < state.applied.stamp);
+  }
   const uint64_t after = request.after() == 0 ? page.begins_after() : request.after();
   page.set_after(request.from() == api::ReadStreamRequest::OLDEST   ? page.trimmed()
                  : request.from() == api::ReadStreamRequest::NEWEST ? page.last()

@@ -148,6 +148,8 @@ TEST(CommandTraits, ACommandNeedsTheVersionOfItsNewestPart) {
       {"create_table { table { fresh_pair: 'p' } }", 25},
       {"set_table { table { fresh_pair: 'p' } }", 25},
       {"update_table { change { fresh_pair: '' } }", 25},
+      {"update_table { change { sql_copy: false } }", 28},
+      {"set_table { table { sql_copy: true } }", 28},
       {"set_version { version: 20 } reign: 1", 1}};
   for (const auto& [text, version] : cases) {
     EXPECT_EQ(partition::TraitsOf(MessageOfText<command::Command>(text)).version, version) << text;

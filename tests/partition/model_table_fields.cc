@@ -49,7 +49,7 @@ api::Table TableWithAllFields() {
       tuning { table_class: STANDARD class_changed: 1 } needs_project_right: true
       enforce: true hidden_hot_keys: 'i' recovery_days: 1 journal { space: 7 }
       regions { own: 1 members { id: 1 } } counters: 'c' earlier_streams { space: 8 }
-      fresh_pair: 'f' ttl_grace_s: 1)");
+      fresh_pair: 'f' ttl_grace_s: 1 sql_copy: true)");
 }
 
 void ExpectFieldsClassified(const google::protobuf::Descriptor* message) {
@@ -109,7 +109,7 @@ TEST(TableFields, MetaAndGroupsKeepTheirOwn) {
             "name space partition_key sort_key ttl_attribute state created revision fence_space "
             "protected_attributes indexes stream write_behind read_only restoring "
             "needs_project_right recovery_days journal regions counters earlier_streams fresh_pair "
-            "ttl_grace_s");
+            "ttl_grace_s sql_copy");
   EXPECT_EQ(SetFieldsOf(in_group.indexes(0)),
             "name local partition_key sort_key projection included space state partitioned async "
             "more_partition_keys more_sort_keys former_space");
@@ -160,6 +160,7 @@ TEST(TableFields, ABackupNamesItsRegionsAndHasOnlyTheJournalOfItsArchive) {
   api::Table table = TableWithAllFields();
   EXPECT_TRUE(SavedInBackups(table).has_regions());
   EXPECT_TRUE(SavedInBackups(table).earlier_streams().empty());
+  EXPECT_FALSE(SavedInBackups(table).sql_copy());  // An older release could not restore it.
   EXPECT_FALSE(RestoredAtCreation(SavedInBackups(table)).has_regions());
   EXPECT_TRUE(SavedInBackups(table).has_journal());
   table.clear_recovery_days();

@@ -1169,6 +1169,21 @@ void MetaGraceStory(Log& log) {
   }
 }
 
+// The copy keeps the journal open. Switching recovery replaces it, and switching the copy does not.
+void MetaSqlCopyStory(Log& log) {
+  log.version = kSqlCopyVersion;
+  log.Append(CommandOfText(
+      "create_table { table { name: 'items' partition_key { name: 'p' type: S } } }"));
+  int revision = 0;
+  for (const char* change : {"sql_copy: true", "recovery_days: 7", "sql_copy: false",
+                             "sql_copy: true", "recovery_days: 0", "sql_copy: false"}) {
+    log.Append(CommandOfText(
+        absl::StrCat("table_settled { space: 1 state: ACTIVE revision: ", revision++, " }")));
+    log.Append(
+        CommandOfText(absl::StrCat("update_table { change { name: 'items' ", change, " } }")));
+  }
+}
+
 void MetaMigrationStory(Log& log) {
   for (const char* text : {
            "create_table { table { name: 'old' partition_key { name: 'p' type: S } indexes { name: "
@@ -1472,6 +1487,7 @@ const std::vector<Story>& Stories() {
                              {"v26_grace", GraceStory},
                              {"v26_grace_meta", MetaGraceStory},
                              {"v27_key_share", KeyShareStory},
+                             {"v28_sql_copy_meta", MetaSqlCopyStory},
                              {"v18_journal", JournalStory},
                              {"v23_commits", CommitStory},
                              {"v24_earlier_streams", EarlierStreamStory},

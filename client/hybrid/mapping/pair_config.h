@@ -121,11 +121,24 @@ struct PairConfig {
 
     bool operator==(const Verify&) const = default;
   };
+  // Tables of Fastpath that get a copy in PostgreSQL (client/hybrid/SQL.md).
+  struct Sql {
+    bool present = false;  // The file has the section.
+    std::vector<std::string> tables;
+    std::string url;  // These two are those of `postgres`, unless the section has a url.
+    std::string password_file;
+
+    bool operator==(const Sql&) const = default;
+  };
   Postgres postgres;
   client::Options fastpath;
   Http http;
   std::vector<Mapping> mappings;  // Can be empty: `init` adds them.
   Verify verify;
+  Sql sql = {};
+
+  // Such a file needs no slot, no publication and no state in Fastpath.
+  bool OnlySql() const { return sql.present && mappings.empty(); }
 };
 
 // The text is UTF-8, also with a byte order mark and CRLF. `file`: its name, for errors.
