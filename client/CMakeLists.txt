@@ -23,7 +23,7 @@ if(FASTPATH_CLIENT_ONLY)
 endif()
 
 set(FASTPATH_COLD "client/(monitoring|process|rollout|usage)/" "client/cli/([a-z_]*[.]cc|backup/|cluster/|keys/|mirror/|import/import[.]cc)"
-                  "client/hybrid/(commands|modes|setup)/")
+                  "client/hybrid/(commands|modes|setup)/" "client/hybrid/sql/(check_sql|report|schema|upkeep)[.]cc")
 
 # The C++ lines of the top README.md.
 add_executable(tour example/tour.cc)
@@ -105,8 +105,8 @@ fastpath_hot_first(fastpath cli triggers mirror backup client aws formats model)
 
 # fastpath-pair. Only its own library logs, so that the repository leaves an application's spdlog alone.
 find_package(spdlog REQUIRED)
-fastpath_hybrid_library(fastpath_pair projector/*.cc verify/*.cc setup/*.cc write_behind/*.cc modes/*.cc daemon/*.cc
-                        commands/*.cc)
+fastpath_hybrid_library(fastpath_pair projector/*.cc verify/*.cc setup/*.cc write_behind/*.cc modes/*.cc sql/*.cc
+                        daemon/*.cc commands/*.cc)
 target_link_libraries(fastpath_pair PUBLIC fastpath_hybrid fastpath_monitoring fastpath_rollout CLI11::CLI11
                       PRIVATE fastpath_process fastpath_usage spdlog::spdlog)
 add_executable(fastpath-pair hybrid/commands/main.cc)

@@ -2,7 +2,8 @@
 # what the jobs are called.
 #
 # Of a pair's daemons one is active. The others, also one that was active before, count nothing: so
-# most rules look only at those whose fastpath_pair_active is 1.
+# most rules look only at those whose fastpath_pair_active is 1. A daemon without mappings has only
+# the metrics fastpath_pair_sql_*.
 #
 # critical: act now. warning: look at it today.
 groups:
@@ -22,7 +23,8 @@ groups:
 
       - alert: FastpathPairNoActiveDaemon
         expr: >-
-          (sum by (job) (fastpath_pair_active) or 0 * sum by (job) (up{job=~"fastpath-pair.*"})) == 0
+          (sum by (job) (fastpath_pair_active) or
+          (0 * sum by (job) (up{job=~"fastpath-pair.*"}) unless on (job) fastpath_pair_sql_lag_seconds)) == 0
         for: 2m
         labels:
           severity: critical
@@ -111,7 +113,8 @@ groups:
 
       - alert: FastpathPairSlotInactive
         expr: >-
-          (max by (job) (fastpath_pair_streaming) or 0 * sum by (job) (up{job=~"fastpath-pair.*"})) == 0
+          (max by (job) (fastpath_pair_streaming) or
+          (0 * sum by (job) (up{job=~"fastpath-pair.*"}) unless on (job) fastpath_pair_sql_lag_seconds)) == 0
         for: 5m
         labels:
           severity: critical
@@ -163,6 +166,19 @@ groups:
             pg_replication_slots which it is: "extended" takes disk space, and "unreserved" means that
             the slot is about to be lost. If the pair is busy copying or catching up, this passes by
             itself. Otherwise see what FastpathPairFarBehind and FastpathPairLogHeld say to do.
+
+      - alert: FastpathPairSqlCopyNotCurrent
+        expr: max by (job, table) (fastpath_pair_sql_current) == 0
+        for: 3m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            The copy of the table {{ $labels.table }} in PostgreSQL is incomplete or old, so reports
+            on it fail, or soon will.
+          description: >-
+            `fastpath-pair status` names the state and the reason. A first copy, and the catching up
+            after an outage, end by themselves. No write to Fastpath is lost or waits.
 
       - alert: FastpathPairLate
         expr: >-

@@ -118,7 +118,7 @@ ROOMS = {
 ANNEXES = {
     "client/asio": ("client/asio.h", "client/boost_asio.h"),
     "client/hybrid/daemon": tuple(f"client/hybrid/{folder}/" for folder in
-                                  ("projector", "verify", "setup", "write_behind", "modes", "commands")),
+                                  ("projector", "verify", "setup", "write_behind", "modes", "sql", "commands")),
     "client/hybrid/repository": ("client/hybrid/reports/",),
 }
 
@@ -131,7 +131,7 @@ ORDERS = {
              "health", "transactions", "deliveries", "regions", "admin"),
     "node/gateway": ("http", "wire", "items", "tables", "partiql", "streams", "backups", "console"),
     "client/hybrid": ("workers", "postgres", "mapping", "join", "state", "rows", "wait", "projector", "verify",
-                      "setup", "write_behind", "modes", "daemon"),
+                      "setup", "write_behind", "modes", "sql", "daemon"),
 }
 
 # Names that precompiled headers declare (fastpath_precompile), and the includes that each needs: any one

@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/client.h"
 #include "client/hybrid/commands/commands.h"
+#include "client/hybrid/commands/sql_commands.h"
 #include "client/hybrid/setup/admission.h"
 #include "client/hybrid/state/adoptions.h"
 #include "client/hybrid/state/mode.h"
@@ -27,6 +28,7 @@ constexpr std::chrono::milliseconds kProgressEvery{500};
 struct BackfillCommand {
   std::string config;
   std::string mapping;
+  std::string sql;
   bool no_wait = false;
   bool adopt = false;
   std::vector<std::string> remove;
@@ -135,6 +137,12 @@ Exit RunBackfill(const BackfillCommand& command) {
   Exit exit = kOk;
   const std::optional<PairConfig> config = ReadConfig(command.config, exit);
   if (!config) return exit;
+  if (!command.sql.empty())
+    return CopyTableToSqlAgain(*config, command.sql, command.adopt, !command.no_wait);
+  if (command.mapping.empty()) {
+    PrintError("a mapping's name is required, or --sql TABLE");
+    return kUsage;
+  }
   if (!ChooseMappings(*config, {command.mapping})) return kUsage;
   absl::StatusOr<client::Client> client = client::Client::Connect(config->fastpath);
   if (!client.ok()) return Refused(client.status());
@@ -153,15 +161,22 @@ void AddBackfill(CLI::App& app, Exit& exit) {
       "backfill",
       "Copy all rows of a mapping again, remove items whose rows are gone, and verify the result");
   AddConfigOption(*added, command->config);
-  added->add_option("mapping", command->mapping, "The mapping's name")->required();
+  added->add_option("mapping", command->mapping, "The mapping's name");
   added->add_flag("--no-wait", command->no_wait, "Request the copy and exit without waiting");
   added->add_flag("--adopt", command->adopt,
                   "Take all items with mapped attributes for the mapping's own, such as imported "
-                  "ones. Those without a row lose these attributes");
+                  "ones. Those without a row lose these attributes. With --sql: replace all "
+                  "tables in SQL if they are from another cluster");
   added
       ->add_option("--remove", command->remove,
                    "Remove a formerly mapped attribute that a restore has brought back")
       ->allow_extra_args(false);
+  added
+      ->add_option("--sql", command->sql,
+                   "Copy this table to PostgreSQL again instead; its view fails meanwhile")
+      ->type_name("TABLE")
+      ->check(NamesATable())
+      ->excludes("mapping", "--remove");
   added->callback([command, &exit] { exit = RunBackfill(*command); });
 }
 

@@ -13,6 +13,7 @@
 #include "client/hybrid/setup/check.h"
 #include "client/hybrid/setup/check_claims.h"
 #include "client/hybrid/setup/shared_tables.h"
+#include "client/hybrid/sql/check_sql.h"
 #include "client/hybrid/state/left_columns.h"
 #include "client/hybrid/write_behind/check_drafts.h"
 
@@ -44,6 +45,11 @@ Exit CompleteCheck(CheckCommand& command) {
   command.file = config;
   command.file->postgres.url = command.server.url();
   command.file->postgres.password_file = command.server.password_file();
+  PairConfig::Sql& sql = command.file->sql;
+  if (sql.url == config->postgres.url && command.server.url() != sql.url) {
+    sql.url = command.server.url();
+    sql.password_file = command.server.password_file();
+  }
   return kOk;
 }
 
@@ -125,23 +131,38 @@ Names ExcuseDroppedColumns(Postgres& postgres, client::Options options,
   return notes;
 }
 
-Exit RunCheck(CheckCommand& command) {
-  if (const Exit exit = CompleteCheck(command); exit != kOk) return exit;
+absl::StatusOr<Readiness> CheckMappings(CheckCommand& command) {
   absl::StatusOr<Postgres> postgres = command.server.Connect();
-  if (!postgres.ok()) return Refused(postgres.status());
+  if (!postgres.ok()) return postgres.status();
   Names dropped;
   if (command.file)
     dropped = ExcuseDroppedColumns(*postgres, command.file->fastpath, command.options.mappings);
   absl::StatusOr<Readiness> readiness = CheckServer(*postgres, command.options);
-  if (!readiness.ok()) return Refused(readiness.status());
+  if (!readiness.ok()) return readiness;
   readiness->notes.insert(readiness->notes.end(), dropped.begin(), dropped.end());
   if (absl::Status drafts = CheckDrafts(*postgres, command.options.mappings, *readiness);
       !drafts.ok()) {
-    return Refused(drafts);
+    return drafts;
   }
   if (command.file) CheckFastpath(*postgres, *command.file, command.config, *readiness);
+  return readiness;
+}
+
+Exit RunCheck(CheckCommand& command) {
+  if (const Exit exit = CompleteCheck(command); exit != kOk) return exit;
+  const bool only_sql = command.file && command.file->OnlySql();
+  absl::StatusOr<Readiness> readiness = only_sql ? Readiness() : CheckMappings(command);
+  if (!readiness.ok()) return Refused(readiness.status());
+  if (command.file && command.file->sql.present) {
+    if (absl::Status sql = CheckSqlCopies(*command.file, *readiness); !sql.ok())
+      return Refused(sql);
+  }
   const std::string text = command.script ? Script(*readiness) : Describe(*readiness);
   PrintText(stdout, text);
+  if (readiness->ready() && only_sql) {
+    std::fputs("\nThis server can take the tables.\n", stderr);
+    return kOk;
+  }
   if (readiness->ready()) {
     // Shows what a pooler or pg_hba.conf would refuse later. It reads nothing.
     if (absl::Status link = command.server.TryReplication(); !link.ok()) return Refused(link);

@@ -11,6 +11,7 @@
 #include "absl/strings/str_join.h"
 #include "client/client.h"
 #include "client/hybrid/commands/commands.h"
+#include "client/hybrid/commands/sql_commands.h"
 #include "client/hybrid/modes/guards.h"
 #include "client/hybrid/modes/move.h"
 #include "client/hybrid/postgres/postgres.h"
@@ -32,6 +33,7 @@ constexpr char kNotOwner[] = "42501";
 
 struct DropCommand {
   std::string config;
+  std::string sql;
   bool forget = false;
   bool slot_only = false;
 };
@@ -159,6 +161,20 @@ absl::Status Drop(const PairConfig& config, const DropCommand& command) {
   return status;
 }
 
+Exit RunDrop(const PairConfig& config, const DropCommand& command) {
+  if (!command.sql.empty()) return DropTableInSql(config, command.sql);
+  // The default slot may be that of another file, with mappings.
+  if (config.OnlySql()) {
+    PrintError("the file has no mappings: name a table's copy by --sql TABLE");
+    return kUsage;
+  }
+  if (const absl::Status status = Drop(config, command); !status.ok()) return Refused(status);
+  if (config.sql.present) {
+    Say("the tables in SQL and their journals stay: `fastpath-pair drop --sql TABLE` removes one");
+  }
+  return kOk;
+}
+
 }  // namespace
 
 void AddDrop(CLI::App& app, Exit& exit) {
@@ -173,13 +189,14 @@ void AddDrop(CLI::App& app, Exit& exit) {
       ->add_flag("--slot-only", command->slot_only,
                  "Drop only the slot, as before a major upgrade; saves wait for the next `run`")
       ->excludes("--forget");
+  added->add_option("--sql", command->sql, "Drop only this table's copy in PostgreSQL; items stay")
+      ->type_name("TABLE")
+      ->check(NamesATable())
+      ->excludes("--forget", "--slot-only");
   added->callback([command, &exit] {
     const std::optional<PairConfig> config = ReadConfig(command->config, exit);
     if (!config) return;
-    const absl::Status status = Drop(*config, *command);
-    if (status.ok()) return;
-    PrintError(std::string(status.message()));
-    exit = kRefused;
+    exit = RunDrop(*config, *command);
   });
 }
 

@@ -20,11 +20,18 @@ namespace {
 struct InitCommand {
   ServerOption server;
   std::vector<std::string> tables;
+  std::vector<std::string> sql;
   std::vector<std::string> endpoints = {"127.0.0.1:7400"};
   std::string slot;
   std::string listen;
   bool fresh = false;
 };
+
+std::string TomlList(const std::vector<std::string>& texts) {
+  std::vector<std::string> quoted;
+  for (const std::string& text : texts) quoted.push_back(TomlText(text));
+  return absl::StrCat("[", absl::StrJoin(quoted, ", "), "]");
+}
 
 std::string SectionsOfNewFile(const InitCommand& command) {
   std::string text = absl::StrCat("[postgres]\nurl = ", TomlText(command.server.url()), "\n");
@@ -37,11 +44,11 @@ std::string SectionsOfNewFile(const InitCommand& command) {
   if (!command.slot.empty())
     absl::StrAppend(&text, "slot = ", TomlText(command.slot),
                     "\npublication = ", TomlText(command.slot), "\n");
-  std::vector<std::string> endpoints;
-  for (const std::string& address : command.endpoints) endpoints.push_back(TomlText(address));
-  absl::StrAppend(&text, "\n[fastpath]\nendpoints = [", absl::StrJoin(endpoints, ", "), "]\n\n");
+  absl::StrAppend(&text, "\n[fastpath]\nendpoints = ", TomlList(command.endpoints), "\n\n");
   if (!command.listen.empty())
     absl::StrAppend(&text, "[http]\nlisten = ", TomlText(command.listen), "\n\n");
+  if (!command.sql.empty())
+    absl::StrAppend(&text, "[sql]\ntables = ", TomlList(command.sql), "\n\n");
   return text;
 }
 
@@ -53,6 +60,10 @@ Exit RunInit(const InitCommand& command) {
   }
   absl::StatusOr<Postgres> postgres = command.server.Connect();
   if (!postgres.ok()) return Refused(postgres.status());
+  if (!command.sql.empty() && command.tables.empty() && !command.fresh) {
+    PrintText(stdout, head);
+    return kOk;
+  }
   const absl::StatusOr<std::vector<TableInfo>> tables = ReadTableInfos(*postgres, command.tables);
   if (!tables.ok()) return Refused(tables.status());
   const absl::StatusOr<TypeTable> types = ReadTypes(*postgres);
@@ -74,6 +85,11 @@ void AddInit(CLI::App& app, Exit& exit) {
   added
       ->add_option("--tables", command->tables,
                    "Only these: orders, public.*, shop.order_? (default: all)")
+      ->delimiter(',');
+  added
+      ->add_option("--sql", command->sql,
+                   "Tables of Fastpath to query in PostgreSQL. Without --tables or --fresh, the "
+                   "file has no mappings")
       ->delimiter(',');
   added
       ->add_option("--endpoints", command->endpoints,

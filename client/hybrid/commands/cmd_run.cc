@@ -11,6 +11,8 @@
 #include "client/hybrid/commands/commands.h"
 #include "client/hybrid/daemon/cluster_change.h"
 #include "client/hybrid/daemon/daemon.h"
+#include "client/hybrid/daemon/status_page.h"
+#include "client/hybrid/sql/copier.h"
 #include "client/hybrid/workers/stop.h"
 #include "client/process/service.h"
 
@@ -25,7 +27,26 @@ struct RunOptions {
   uint32_t rollback_after_s = rollout::kRollbackAfterS;
 };
 
-// Ends with kOk if the program has to end, or Fastpath is another cluster now.
+// For a file without mappings. Ends with kOk if the program has to end, or the file gets a mapping.
+Exit RunCopierAlone(const PairConfig& config, const std::string& file, std::string text,
+                    SqlCopier& copier, const std::stop_token& stop) {
+  const auto page = ServeCopierPage(config.http.listen, copier);
+  if (!page.ok()) return Refused(page.status());
+  Notices notices;
+  ConfigWatch watch(file, std::move(text), config, notices);
+  while (SleepFor(ConfigWatch::kPollEvery, stop)) {
+    watch.Poll();
+    const std::optional<PairConfig> changed = watch.Take();
+    if (!changed) continue;
+    spdlog::info("file_taken file={} mappings={}", file, changed->mappings.size());
+    if (!changed->OnlySql()) break;
+    copier.Use(changed->sql);
+  }
+  return kOk;
+}
+
+// Ends with kOk if the program has to end, or must begin again, as when Fastpath is another
+// cluster.
 Exit RunDaemon(const RunOptions& options) {
   Exit exit = kOk;
   std::string text;
@@ -42,11 +63,15 @@ Exit RunDaemon(const RunOptions& options) {
     PrintError(options.config + ": [fastpath]: " + std::string(client.status().message()));
     return kUsage;
   }
+  SqlCopier copier(*config);
+  if (config->OnlySql()) {
+    return RunCopierAlone(*config, options.config, std::move(text), copier, stop);
+  }
   const ClusterWatch watch(*config, stop);
   Daemon daemon(
       {*std::move(config), options.config, std::move(text), options.parallel_copies,
        options.rows_per_second, [&watch] { return watch.Vouches(); }, options.rollback_after_s},
-      *std::move(client), watch.end());
+      *std::move(client), copier, watch.end());
   const absl::Status status = daemon.Run();
   if (status.ok()) return kOk;
   PrintError(std::string(status.message()));
@@ -57,8 +82,8 @@ Exit RunDaemon(const RunOptions& options) {
 
 void AddRun(CLI::App& app, Exit& exit) {
   const auto options = std::make_shared<RunOptions>();
-  CLI::App* const command =
-      app.add_subcommand("run", "Follow PostgreSQL: keep Fastpath's tables as the file maps them");
+  CLI::App* const command = app.add_subcommand(
+      "run", "Keep the mapped items in Fastpath, and the tables of [sql] in PostgreSQL");
   AddConfigOption(*command, options->config);
   command->add_option("--log-level", options->log_level, "debug, info, warn or error")
       ->check(CLI::IsMember({"debug", "info", "warn", "error"}))

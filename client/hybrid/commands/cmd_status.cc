@@ -34,11 +34,13 @@ void AddStatus(CLI::App& app, Exit& exit) {
   const auto command = std::make_shared<StatusCommand>();
   CLI::App* const added = app.add_subcommand(
       "status",
-      "Show each mapping's state, lag and last error, and the rows that PostgreSQL refused");
+      "Show the state, lag and last error of each mapping and each table in SQL, and the rows that "
+      "PostgreSQL refused");
   AddConfigOption(*added, command->config);
   added->add_flag("--json", command->json, "Print one JSON object");
   added->footer(
-      "Exit codes: 0 the items follow their rows; 1 items may be wrong, or there is a warning; "
+      "Exit codes: 0 the items follow their rows; 1 items may be wrong, a table in SQL is not "
+      "current, or there is a warning; "
       "2 usage. Refused rows change only the exit code of `owed`");
   added->callback([command, &exit] { exit = RunStatus(*command); });
 }

@@ -12,6 +12,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/commands/commands.h"
+#include "client/hybrid/commands/sql_commands.h"
 #include "client/hybrid/postgres/print.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/projector/notes.h"
@@ -32,6 +33,7 @@ constexpr std::chrono::seconds kBetweenRounds{10};  // For --watch.
 struct VerifyCommand {
   std::string config;
   std::vector<std::string> mappings;
+  std::vector<std::string> sql;
   std::string sample = "100%";
   uint64_t rows_per_second = 0;
   bool repair = false;
@@ -127,6 +129,18 @@ VerifyOptions OptionsOf(const PairConfig& config, const VerifyCommand& command) 
   return options;
 }
 
+bool VerifyMappings(const PairConfig& config, const std::vector<Mapping>& named, Records& records,
+                    const VerifyCommand& command, const VerifyOptions& options) {
+  Verifier verifier(options, records.client(), records);
+  const PairConfig projected =
+      ProjectedPart(config, ReadModes(records.client(), records.pair()).value_or(Modes()));
+  if (projected.mappings.empty()) std::fputs("PostgreSQL leads no mapping\n", stderr);
+  const bool equal = VerifyAll(
+      verifier, records, command.mappings.empty() ? projected.mappings : named, command, options);
+  verifier.Disconnect();
+  return equal;
+}
+
 Exit RunVerify(const VerifyCommand& command) {
   Exit exit = kOk;
   const std::optional<PairConfig> config = ReadConfig(command.config, exit);
@@ -138,7 +152,9 @@ Exit RunVerify(const VerifyCommand& command) {
     PrintError(absl::StrCat(command.config, ": [fastpath]: ", client.status().message()));
     return kUsage;
   }
-  if (command.repair) {
+  const bool all = command.mappings.empty() && command.sql.empty();
+  const bool with_mappings = all ? !config->OnlySql() : !command.mappings.empty();
+  if (command.repair && with_mappings) {
     if (absl::Status own = CheckOwnDatabase(*client, *config, command.config); !own.ok())
       return Refused(own);
   }
@@ -148,13 +164,11 @@ Exit RunVerify(const VerifyCommand& command) {
   options.postgres.stop_token = stop;
   bool equal = true;
   do {
-    Verifier verifier(options, *client, records);
-    const PairConfig projected =
-        ProjectedPart(*config, ReadModes(*client, records.pair()).value_or(Modes()));
-    if (projected.mappings.empty()) std::fputs("PostgreSQL leads no mapping\n", stderr);
-    equal &= VerifyAll(verifier, records, command.mappings.empty() ? projected.mappings : *mappings,
-                       command, options);
-    verifier.Disconnect();
+    if (with_mappings) equal &= VerifyMappings(*config, *mappings, records, command, options);
+    for (const std::string& table : all ? config->sql.tables : command.sql) {
+      equal &= VerifyTableInSql(config->sql, *client, table, options, command.json) ||
+               (command.watch && stop.stop_requested());
+    }
     if (!command.watch) return equal && !stop.stop_requested() ? kOk : kRefused;
     ++options.sample.seed;
   } while (SleepFor(kBetweenRounds, stop));
@@ -169,7 +183,13 @@ void AddVerify(CLI::App& app, Exit& exit) {
       "verify", "Compare PostgreSQL's rows with Fastpath's items, while both change");
   AddConfigOption(*added, command->config);
   added->add_option("mappings", command->mappings,
-                    "Names of mappings; default: all that PostgreSQL leads");
+                    "Names of mappings; default: all that PostgreSQL leads, and all tables in SQL");
+  added
+      ->add_option("--sql", command->sql,
+                   "Compare this table with its copy in PostgreSQL; --repair copies it again")
+      ->type_name("TABLE")
+      ->check(NamesATable())
+      ->allow_extra_args(false);
   added
       ->add_option("--sample", command->sample,
                    "Check this percentage of the keys, chosen anew each time")

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "client/hybrid/commands/commands.h"
+#include "client/hybrid/commands/sql_commands.h"
 #include "client/hybrid/postgres/postgres.h"
 #include "client/hybrid/wait.h"
 #include "client/hybrid/wait/request.h"
@@ -43,6 +44,7 @@ Exit RunWait(const WaitCommand& command) {
   Exit exit = kOk;
   const std::optional<PairConfig> config = ReadConfig(command.config, exit);
   if (!config) return exit;
+  if (config->OnlySql()) return WaitForSqlCopies(*config, command.timeout_s);
   std::vector<std::string> addresses = command.ask;
   if (addresses.empty() && !config->http.listen.empty()) addresses.push_back(config->http.listen);
   if (addresses.empty()) {

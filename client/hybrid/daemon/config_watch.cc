@@ -66,7 +66,7 @@ void ConfigWatch::Poll() {
   std::string refusal;
   if (!config.ok()) {
     refusal = Words(config.status());
-  } else if (config->mappings.empty()) {
+  } else if (config->mappings.empty() && !(first_.OnlySql() && config->OnlySql())) {
     refusal = "it has no [[mapping]]";
   } else if (ConnectionsOf(*config) != ConnectionsOf(first_)) {
     // Its mappings may be meant for another server.

@@ -5,6 +5,7 @@
 // Threads: any. Ownership: the notices outlive it.
 #pragma once
 
+#include <chrono>
 #include <mutex>
 #include <optional>
 #include <stop_token>
@@ -20,11 +21,13 @@ class ConfigWatch {
   // `text`: the file as the daemon has read it at its start; `config` is made from it.
   ConfigWatch(std::string file, std::string text, PairConfig config, Notices& notices);
 
-  // Reads the file. Call it about twice a second.
+  static constexpr std::chrono::milliseconds kPollEvery{500};
+
+  // Reads the file.
   void Poll();
   // The token is stopped once Poll has found a new configuration. Ask again after each Take.
   std::stop_token changed();
-  // Only its mappings and [verify] can differ from the first one's.
+  // Only its mappings, [verify] and [sql] can differ from the first one's.
   std::optional<PairConfig> Take();
   // Reads the file. False: it has a text that was neither taken nor refused yet.
   bool InUse();

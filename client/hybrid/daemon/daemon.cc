@@ -30,6 +30,7 @@
 #include "client/hybrid/projector/join_reader.h"
 #include "client/hybrid/projector/slot.h"
 #include "client/hybrid/projector/sweep.h"
+#include "client/hybrid/sql/copier.h"
 #include "client/hybrid/workers/stop.h"
 #include "client/hybrid/write_behind/consolidator.h"
 #include "partition/protocol/backoff.h"
@@ -40,7 +41,6 @@ namespace {
 constexpr Backoff<std::chrono::milliseconds> kDaemonPauses{std::chrono::milliseconds(200),
                                                            std::chrono::milliseconds(5000)};
 constexpr std::chrono::seconds kSayEvery{60};
-constexpr std::chrono::milliseconds kKeepHouseEvery{500};
 constexpr std::chrono::seconds kCompareWithPairEvery{2};
 constexpr char kUndefinedObject[] = "42704";
 
@@ -85,10 +85,12 @@ absl::Status RenewKeylessNotes(const Mapping& mapping, Projector& projector, Rec
 
 }  // namespace
 
-Daemon::Daemon(DaemonOptions options, client::Client client, const std::stop_token& stop)
+Daemon::Daemon(DaemonOptions options, client::Client client, SqlCopier& copier,
+               const std::stop_token& stop)
     : options_(std::move(options)),
       name_(WhoAmI()),
       stop_(stop),
+      copier_(copier),
       postgres_{.url = options_.config.postgres.url,
                 .password_file = options_.config.postgres.password_file,
                 .stop_token = stop,
@@ -118,13 +120,9 @@ Daemon::~Daemon() {
 }
 
 absl::Status Daemon::Run() {
-  std::unique_ptr<monitoring::HttpServer> page;
-  if (const std::string& listen = options_.config.http.listen; !listen.empty()) {
-    absl::StatusOr<std::unique_ptr<monitoring::HttpServer>> opened =
-        ServeStatusPage({listen, counters_, waiting_, owed_});
-    if (!opened.ok()) return opened.status();
-    page = *std::move(opened);
-  }
+  const absl::StatusOr<std::unique_ptr<monitoring::HttpServer>> page =
+      ServeStatusPage({options_.config.http.listen, counters_, waiting_, owed_, copier_});
+  if (!page.ok()) return page.status();
   housekeeping_.Start([this](const std::stop_token& stop) { KeepHouse(stop); });
   rounds_.Use(options_.config.mappings);
   std::chrono::milliseconds pause = kDaemonPauses.first;
@@ -152,7 +150,7 @@ void Daemon::SetActive(bool active) {
 
 void Daemon::KeepHouse(const std::stop_token& stop) {
   const std::string pair = records_.pair();
-  for (; !stop.stop_requested(); SleepFor(kKeepHouseEvery, stop)) {
+  for (; !stop.stop_requested(); SleepFor(ConfigWatch::kPollEvery, stop)) {
     file_.Poll();
     // The stream tells it if Fastpath does not answer.
     if (counters_.active && !stop_.stop_requested())
@@ -169,6 +167,7 @@ bool Daemon::TakeChangedFile() {
   waiting_.SetMappings(NamesOf(options_.config.mappings));
   seeder_.Use(options_.config.mappings);
   rounds_.Use(options_.config.mappings);
+  copier_.Use(options_.config.sql);
   if (consolidator_ != nullptr) StartConsolidator();
   return true;
 }

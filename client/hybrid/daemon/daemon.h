@@ -34,6 +34,8 @@
 
 namespace fastpath::hybrid {
 
+class SqlCopier;
+
 struct DaemonOptions {
   PairConfig config;
   std::string file;  // The mapping file, which is watched,
@@ -46,7 +48,9 @@ struct DaemonOptions {
 
 class Daemon {
  public:
-  Daemon(DaemonOptions options, client::Client client, const std::stop_token& stop);
+  // `copier` outlives the daemon, which shows its state and passes on changes of the file.
+  Daemon(DaemonOptions options, client::Client client, SqlCopier& copier,
+         const std::stop_token& stop);
   ~Daemon();
 
   // Ok: a stop was requested. Everything received is in Fastpath by then, if it answered in time.
@@ -72,6 +76,7 @@ class Daemon {
   DaemonOptions options_;  // Only Run's thread uses its `config`.
   const std::string name_;
   const std::stop_token stop_;
+  SqlCopier& copier_;
   const PostgresOptions postgres_;
   Counters counters_;
   WaitRoom waiting_;

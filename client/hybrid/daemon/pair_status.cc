@@ -211,6 +211,7 @@ void AddOwing(model::JsonWriter& json, const OwingTable& owing) {
 }  // namespace
 
 bool PairStatus::healthy() const {
+  if (sql && (only_sql || !sql->healthy())) return sql->healthy();
   return bulletin.following && bulletin.warnings.empty() && bulletin.lag_ms < kFarBehindUs / 1000 &&
          std::ranges::none_of(mappings, [](const MappingStatus& mapping) {
            return mapping.state == "stopped" || mapping.state == "repairing" ||
@@ -223,6 +224,9 @@ absl::StatusOr<PairStatus> ReadPairStatus(client::Client& client, const PairConf
                                           const std::string& file) {
   Records records(client, config.postgres.slot);
   PairStatus status{records.pair()};
+  if (config.sql.present) status.sql = ReadSqlReport(client, config.sql);
+  status.only_sql = config.OnlySql();
+  if (status.only_sql) return status;
   if (absl::Status read = AwaitDaemon(client, records, status); !read.ok()) return read;
   if (absl::Status read = AddSavedWarnings(records, status.bulletin.warnings); !read.ok())
     return read;
@@ -249,6 +253,7 @@ absl::StatusOr<PairStatus> ReadPairStatus(client::Client& client, const PairConf
 }
 
 std::string TextOf(const PairStatus& status) {
+  if (status.only_sql) return TextOf(*status.sql);
   const Bulletin& bulletin = status.bulletin;
   std::string text = absl::StrCat("pair ", status.pair, ": ", status.active,
                                   status.active.empty() ? "" : ": ", bulletin.health, "\n");
@@ -274,7 +279,7 @@ std::string TextOf(const PairStatus& status) {
     absl::StrAppend(
         &text, "\nit is unknown whether PostgreSQL has refused rows: ", status.owing_unread, "\n");
   }
-  return text;
+  return status.sql ? text + "\n" + TextOf(*status.sql) : text;
 }
 
 std::string JsonOf(const PairStatus& status) {
@@ -304,6 +309,7 @@ std::string JsonOf(const PairStatus& status) {
   json.EndArray().Name("write_behind").BeginArray();
   for (const OwingTable& owing : status.owing) AddOwing(json, owing);
   json.EndArray().Name("write_behind_unread").String(status.owing_unread);
+  if (status.sql) AddSqlReport(json.Name("sql"), *status.sql);
   return json.EndObject().Take() + "\n";
 }
 

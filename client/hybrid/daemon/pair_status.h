@@ -14,6 +14,7 @@
 #include "client/client.h"
 #include "client/hybrid/mapping/pair_config.h"
 #include "client/hybrid/projector/bulletin.h"
+#include "client/hybrid/sql/report.h"
 #include "client/hybrid/state/records.h"
 #include "client/hybrid/write_behind/backlog.h"
 
@@ -41,6 +42,8 @@ struct PairStatus {
   std::string active;  // Describes the active daemon. Empty: there is none.
   Bulletin bulletin;   // Not `following` without fresh news from an active daemon.
   std::vector<MappingStatus> mappings;
+  std::optional<SqlReport> sql;  // If the file has [sql].
+  bool only_sql = false;         // It has no mappings, so nothing else was read.
   // These two do not count for `healthy`, which is about the items.
   std::vector<OwingTable> owing;
   std::string owing_unread;  // Why `owing` is incomplete. Empty: it is complete.

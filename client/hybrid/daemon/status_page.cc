@@ -7,6 +7,7 @@
 #include "client/hybrid/daemon/wait_room.h"
 #include "client/hybrid/postgres/times.h"
 #include "client/hybrid/projector/health.h"
+#include "client/hybrid/sql/copier.h"
 #include "client/hybrid/write_behind/owed_metrics.h"
 #include "client/monitoring/families.h"
 #include "partition/auth/host_check.h"
@@ -37,11 +38,14 @@ bool HasForeignHost(const StatusPage& page, const monitoring::HttpRequest& reque
 HttpAnswer AnswerOfStatusPage(const StatusPage& page, std::string_view path) {
   const Counters& counters = page.counters;
   if (path == "/metrics") {
-    return PlainTextAnswer(200, MetricsText(counters, NowUs()) + page.owed.Text(NowUs()));
+    return PlainTextAnswer(
+        200, MetricsText(counters, NowUs()) + page.owed.Text(NowUs()) + page.copier.MetricsText());
   }
   if (path == "/healthz" || path == "/livez") {
     const Health health = HealthOf(counters, NowUs());
     const bool good = path == "/livez" ? health.alive : health.well;
+    const std::string trouble = path == "/healthz" && good ? page.copier.Trouble() : "";
+    if (!trouble.empty()) return PlainTextAnswer(503, trouble + "\n");
     return PlainTextAnswer(good ? 200 : 503, health.words + "\n");
   }
   if (path == "/changes") {
@@ -64,6 +68,32 @@ monitoring::HttpServer::Outcome RouteStatusRequest(const StatusPage& page,
           target = request.target](std::unique_ptr<monitoring::HttpReply> reply) {
     waiting.Take(std::move(reply), target);
   };
+}
+
+HttpAnswer AnswerOfCopierPage(const std::string& address, const SqlCopier& copier,
+                              const monitoring::HttpRequest& request) {
+  if (request.method != "GET") return PlainTextAnswer(405, "only GET is answered\n");
+  const std::string path = request.target.substr(0, request.target.find('?'));
+  if (request.to_loopback && !monitoring::HasOwnHost(request, path, address)) {
+    return PlainTextAnswer(403, absl::StrCat(auth::kForeignHost, "\n"));
+  }
+  if (path == "/metrics") return PlainTextAnswer(200, copier.MetricsText());
+  if (path != "/healthz" && path != "/livez") {
+    return PlainTextAnswer(404, "without mappings there are /metrics, /healthz, /livez\n");
+  }
+  const std::string trouble = path == "/healthz" ? copier.Trouble() : "";
+  return trouble.empty() ? PlainTextAnswer(200, "copies\n") : PlainTextAnswer(503, trouble + "\n");
+}
+
+absl::StatusOr<std::unique_ptr<monitoring::HttpServer>> OpenDaemonPage(
+    const std::string& address, monitoring::HttpServer::Handler handler) {
+  if (address.empty()) return std::unique_ptr<monitoring::HttpServer>();
+  std::unique_ptr<monitoring::HttpServer> server =
+      monitoring::HttpServer::Open(address, std::move(handler));
+  if (server != nullptr) return server;
+  return absl::FailedPreconditionError(
+      absl::StrCat("cannot listen on ", address,
+                   " for [http]: write host:port, of a port that no other program has"));
 }
 
 }  // namespace
@@ -144,13 +174,16 @@ std::string MetricsText(const Counters& c, int64_t now_us) {
 }
 
 absl::StatusOr<std::unique_ptr<monitoring::HttpServer>> ServeStatusPage(const StatusPage& page) {
-  std::unique_ptr<monitoring::HttpServer> server = monitoring::HttpServer::Open(
-      page.address,
-      [page](const monitoring::HttpRequest& request) { return RouteStatusRequest(page, request); });
-  if (server != nullptr) return server;
-  return absl::FailedPreconditionError(
-      absl::StrCat("cannot listen on ", page.address,
-                   " for [http]: write host:port, of a port that no other program has"));
+  return OpenDaemonPage(page.address, [page](const monitoring::HttpRequest& request) {
+    return RouteStatusRequest(page, request);
+  });
+}
+
+absl::StatusOr<std::unique_ptr<monitoring::HttpServer>> ServeCopierPage(const std::string& address,
+                                                                        const SqlCopier& copier) {
+  return OpenDaemonPage(address, [address, &copier](const monitoring::HttpRequest& request) {
+    return AnswerOfCopierPage(address, copier, request);
+  });
 }
 
 }  // namespace fastpath::hybrid

@@ -2,7 +2,7 @@
 // projector/health.h judges them. wait/last_commits.h describes /changes, and wait/request.h /wait.
 // On loopback the page checks Host (partition/auth/host_check.h).
 //
-// Threads: the server's. Ownership: the counters, the room and the metrics outlive the server.
+// Threads: the server's. Ownership: all that a page refers to outlives the server.
 #pragma once
 
 #include <cstdint>
@@ -16,6 +16,7 @@
 namespace fastpath::hybrid {
 
 class OwedMetrics;
+class SqlCopier;
 class WaitRoom;
 
 // The metrics as text. `now_us`: since the Unix epoch.
@@ -26,9 +27,14 @@ struct StatusPage {
   const Counters& counters;
   WaitRoom& waiting;
   const OwedMetrics& owed;
+  const SqlCopier& copier;
 };
 
-// Serves the page until the server is destroyed. FailedPrecondition: it cannot listen.
+// Serves the page until the server is destroyed. The server is null if the address is empty.
+// FailedPrecondition: it cannot listen.
 absl::StatusOr<std::unique_ptr<monitoring::HttpServer>> ServeStatusPage(const StatusPage& page);
+// The same for a file without mappings: /metrics, /healthz and /livez.
+absl::StatusOr<std::unique_ptr<monitoring::HttpServer>> ServeCopierPage(const std::string& address,
+                                                                        const SqlCopier& copier);
 
 }  // namespace fastpath::hybrid

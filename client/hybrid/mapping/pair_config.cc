@@ -7,13 +7,16 @@
 #include "client/hybrid/mapping/mapping_block.h"
 #include "client/hybrid/mapping/one_way.h"
 #include "client/hybrid/mapping/toml_file.h"
+#include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/postgres/url.h"
+#include "partition/model/key.h"
 #include "partition/protocol/host_port.h"
 
 namespace fastpath::hybrid {
 namespace {
 
 constexpr size_t kSlotNameBytes = 63;  // PostgreSQL's, also for a publication.
+constexpr size_t kSqlTablesLimit = 1000;
 constexpr uint64_t kVerifyRateLimit = 1'000'000;
 constexpr uint64_t kVerifyPauseLimitS = 31'536'000;  // A year.
 
@@ -78,6 +81,33 @@ TomlFile::Taker PublicationName(const TomlFile& file, std::string& out) {
     const bool good = !out.empty() && out.size() <= kSlotNameBytes && out.find('\0') == out.npos;
     if (!taken.ok() || good) return taken;
     return file.Error(node.source(), "a publication's name has 1 to 63 bytes");
+  };
+}
+
+bool IsNameOfTable(const std::string& name) {
+  api::Table table;
+  table.set_name(name);
+  table.mutable_partition_key()->set_name("id");
+  table.mutable_partition_key()->set_type(api::S);
+  return model::ValidateTable(table).ok();
+}
+
+TomlFile::Taker SqlTables(const TomlFile& file, PairConfig::Sql& out) {
+  return [&file, &out](const toml::node& node) {
+    out.present = true;
+    if (absl::Status taken = file.Texts(out.tables)(node); !taken.ok()) return taken;
+    if (out.tables.size() > kSqlTablesLimit) {
+      return file.Error(node.source(), absl::StrCat("at most ", kSqlTablesLimit, " tables fit"));
+    }
+    for (const std::string& name : out.tables) {
+      if (std::ranges::count(out.tables, name) > 1)
+        return file.Error(node.source(), InQuotes(name) + " is named twice");
+      if (IsNameOfTable(name)) continue;
+      return file.Error(node.source(), InQuotes(name) +
+                                           " cannot be a table of Fastpath: a name has 3 to 255 "
+                                           "of the characters a to z, A to Z, 0 to 9, _, - and .");
+    }
+    return absl::OkStatus();
   };
 }
 
@@ -170,15 +200,24 @@ absl::StatusOr<PairConfig> ParsePairConfig(std::string_view text, const std::str
       {"rows_per_second", file.Integer(0, kVerifyRateLimit, config.verify.rows_per_second)},
       {"pause_seconds", file.Integer(1, kVerifyPauseLimitS, config.verify.pause_seconds)},
       {"repair", file.Flag(config.verify.repair)}};
+  const std::vector<TomlFile::Field> sql = {
+      {"tables", SqlTables(file, config.sql), "tables = [\"orders\"]"},
+      {"url", Url(file, config.sql.url)},
+      {"password_file", file.Text(config.sql.password_file)}};
   const absl::Status taken =
       file.Take(*table, "the file",
                 {{"postgres", Section(file, "[postgres]", postgres), "a section [postgres]"},
                  {"fastpath", Section(file, "[fastpath]", fastpath)},
                  {"http", Section(file, "[http]", http)},
                  {"verify", Section(file, "[verify]", verify)},
+                 {"sql", Section(file, "[sql]", sql)},
                  {"mapping", TakeMappings(file, config.mappings)}});
   if (!taken.ok()) return taken;
   for (Mapping& mapping : config.mappings) mapping.pair = config.postgres.slot;
+  if (config.sql.url.empty()) {  // The password of [postgres] is only for its own server.
+    config.sql.url = config.postgres.url;
+    if (config.sql.password_file.empty()) config.sql.password_file = config.postgres.password_file;
+  }
   return config;
 }
 

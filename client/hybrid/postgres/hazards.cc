@@ -86,7 +86,11 @@ std::optional<Hazard> UnsentIdentity(const Publication& publication, const Famil
 std::optional<Hazard> Unsent(const Family& family, const Member& member) {
   const bool itself = &member == &family.table();
   Hazard hazard{.cause = itself ? cause::kTable : cause::kUnsent};
-  if (itself && member.kind != 'r' && member.kind != 'p') {
+  if (member.schema == "fastpath_sql" || member.schema == "fastpath_rows") {
+    hazard.what = absl::StrCat(member.Shown(), " is a copy of a table of Fastpath, and a mapping ",
+                               "that read it back could feed on its own writes");
+    hazard.remedy = "read that table in Fastpath itself";
+  } else if (itself && member.kind != 'r' && member.kind != 'p') {
     hazard.what = absl::StrCat(member.Shown(), " cannot be followed: replication knows only ",
                                "ordinary and partitioned tables, no views or foreign tables");
   } else if (!itself && !family.partitioned()) {

@@ -28,8 +28,8 @@ std::string UserTables(const Postgres& postgres, const std::vector<std::string>&
                                       " LIKE ", postgres.Quote(LikePattern(pattern))));
   }
   return absl::StrCat("c.relkind IN ('r', 'p') AND NOT c.relispartition AND n.nspname NOT IN ",
-                      "('pg_catalog', 'information_schema', 'fastpath_pair') ",
-                      "AND n.nspname NOT LIKE 'pg\\_t%' AND (",
+                      "('pg_catalog', 'information_schema', 'fastpath_pair', ",
+                      "'fastpath_sql', 'fastpath_rows') ", "AND n.nspname NOT LIKE 'pg\\_t%' AND (",
                       conditions.empty() ? "true" : absl::StrJoin(conditions, " OR "), ")");
 }
 

@@ -275,6 +275,23 @@ TEST(PairConfig, FreshNeedsProtectionWithoutExpiryInAllMappingsOfItsTable) {
               HasSubstr("another value of fresh"));
 }
 
+TEST(PairConfig, TablesInSqlGetThePasswordOnlyForItsOwnServer) {
+  const std::string head = std::string(kHead) + "password_file = 'p'\n[sql]\ntables = ['sales']\n";
+  const PairConfig same = Parse(head);
+  EXPECT_TRUE(same.OnlySql());
+  EXPECT_EQ(same.sql.url + " " + same.sql.password_file, "dbname=shop p");
+  const PairConfig other = Parse(head + "url = 'dbname=reports'");
+  EXPECT_EQ(other.sql.url + " " + other.sql.password_file, "dbname=reports ");
+  EXPECT_FALSE(Parse(kHead).OnlySql());
+}
+
+TEST(PairConfig, WrongTablesInSql) {
+  const std::string head = std::string(kHead) + "[sql]\n";
+  EXPECT_THAT(ConfigError(head), HasSubstr("tables = "));
+  EXPECT_THAT(ConfigError(head + "tables = ['a b']"), HasSubstr("4:10: \"a b\" cannot be a table"));
+  EXPECT_THAT(ConfigError(head + "tables = ['abc', 'abc']"), HasSubstr("is named twice"));
+}
+
 TEST(PairConfig, WrongKeysOfAnEntity) {
   EXPECT_THAT(ErrorOfLine("exists = 'id'"), HasSubstr("`exists` and `key` both have"));
   EXPECT_THAT(ErrorOfLine("exists = ''"), HasSubstr("a name has 1 to"));

@@ -23,6 +23,8 @@ url = "host=$work dbname=shop user=fastpath"
 endpoints = ["127.0.0.1:$port"]
 [http]
 listen = "127.0.0.1:$((port + 5))"
+[sql]
+tables = ["sales"]
 [[mapping]]
 name = "orders"
 from = "public.orders"

@@ -360,3 +360,17 @@ tests:
       - eval_time: 75m
         expr: count by (alertname) (ALERTS{alertstate="firing", alertname=~".*Drafts"})
         exp_samples: [{labels: '{alertname="FastpathPairReplacedDrafts"}', value: 1}]
+
+  - name: FastpathPairSqlCopyNotCurrent, and no other alert for a daemon without mappings
+    interval: 1m
+    input_series:
+      - {series: 'up{job="fastpath-pair", instance="a"}', values: 1x30}
+      - {series: 'fastpath_pair_sql_lag_seconds{job="fastpath-pair", instance="a"}', values: 0x30}
+      - {series: 'fastpath_pair_sql_current{job="fastpath-pair", instance="a", table="sales"}', values: 1x10 0x10 1x10}
+      - {series: 'fastpath_pair_sql_current{job="fastpath-pair", instance="a", table="carts"}', values: 1x30}
+    promql_expr_test:
+      - {eval_time: 10m, expr: ALERTS, exp_samples: []}
+      - eval_time: 15m
+        expr: count by (alertname, table) (ALERTS{alertstate="firing"})
+        exp_samples: [{labels: '{alertname="FastpathPairSqlCopyNotCurrent", table="sales"}', value: 1}]
+      - {eval_time: 25m, expr: ALERTS, exp_samples: []}

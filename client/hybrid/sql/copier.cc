@@ -1,0 +1,166 @@
+#include "client/hybrid/sql/copier.h"
+
+#include <spdlog/spdlog.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "client/hybrid/postgres/texts.h"
+#include "client/monitoring/families.h"
+#include "partition/protocol/backoff.h"
+
+namespace fastpath::hybrid {
+namespace {
+
+constexpr std::chrono::milliseconds kSqlRoundEvery{500};
+constexpr std::chrono::milliseconds kBetweenSqlRounds{2};  // Others may be waiting for the lock.
+constexpr Backoff<std::chrono::milliseconds> kSqlCopierPauses{std::chrono::milliseconds(100),
+                                                              std::chrono::milliseconds(2000)};
+// Shorter than the time for which a round may be silent without losing its lock.
+constexpr std::chrono::seconds kSqlCallDeadline{4};
+// Another daemon may keep the copies current, but this one could not take over.
+constexpr std::chrono::seconds kFailingIsTrouble{10};
+
+// Readers of an old copy then learn why it is old. A daemon that fails while another one succeeds
+// changes nothing.
+void TellOfFailedRound(Postgres& postgres, const absl::Status& status) {
+  postgres
+      .Query(absl::StrCat("UPDATE fastpath_rows.\"$moment\" SET error = ",
+                          postgres.Quote(Printable(Words(status))),
+                          " WHERE current_at < now() - interval '3 seconds'"),
+             "note a failure", kSqlCallDeadline)
+      .IgnoreError();
+}
+
+}  // namespace
+
+SqlCopier::SqlCopier(const PairConfig& config) : fastpath_(config.fastpath), config_(config.sql) {
+  fastpath_.deadline = kSqlCallDeadline;
+  fastpath_.busy_poll = {};
+  worker_.Start([this](const std::stop_token& stop) { Run(stop); });
+}
+
+void SqlCopier::Use(const PairConfig::Sql& config) {
+  const std::lock_guard lock(mutex_);
+  if (config.url != config_.url || config.present != config_.present) states_.clear();
+  config_ = config;
+}
+
+void SqlCopier::Run(const std::stop_token& stop) {
+  std::chrono::milliseconds pause{0};
+  for (Clock::time_point next = Clock::now(); SleepUntil(next, stop);) {
+    next = Clock::now() + kSqlRoundEvery;
+    const PairConfig::Sql config = [this] {
+      const std::lock_guard lock(mutex_);
+      return config_;
+    }();
+    if (config != connected_) session_.reset();
+    if (!config.present) continue;
+    const absl::StatusOr<bool> more = RunRound(config, stop);
+    if (more.ok() || absl::IsAborted(more.status())) {
+      pause = {};
+      if (more.value_or(true)) next = Clock::now() + kBetweenSqlRounds;
+    } else if (!stop.stop_requested()) {
+      Failed(more.status());
+      pause = kSqlCopierPauses.After(pause);
+      next = Clock::now() + pause;
+    }
+  }
+}
+
+absl::StatusOr<bool> SqlCopier::RunRound(const PairConfig::Sql& config,
+                                         const std::stop_token& stop) {
+  if (absl::Status made = session_ ? absl::OkStatus() : Connect(config, stop); !made.ok())
+    return made;
+  SqlRound round(*session_);
+  const absl::Status status = round.Run(config.tables);
+  if (status.ok()) {
+    Saw(round);
+    return round.has_more();
+  }
+  if (absl::IsAborted(status)) return status;
+  TellOfFailedRound(session_->postgres, status);
+  session_.reset();  // A client stays with its first cluster, which a recovery may have replaced.
+  return status;
+}
+
+absl::Status SqlCopier::Connect(const PairConfig::Sql& config, const std::stop_token& stop) {
+  absl::StatusOr<Postgres> postgres = ConnectForSql(config, stop);
+  if (!postgres.ok()) return postgres.status();
+  absl::StatusOr<client::Client> client = client::Client::Connect(fastpath_);
+  absl::StatusOr<std::string> cluster = client.ok() ? ClusterIdOf(*client) : client.status();
+  if (!cluster.ok()) {
+    TellOfFailedRound(*postgres, cluster.status());
+    return cluster.status();
+  }
+  session_.emplace(SqlSession{*std::move(postgres), *std::move(client), *std::move(cluster), stop});
+  connected_ = config;
+  return absl::OkStatus();
+}
+
+void SqlCopier::Saw(const SqlRound& round) {
+  const std::lock_guard lock(mutex_);
+  if (!std::exchange(failure_, "").empty()) spdlog::info("sql_copies_go_on");
+  states_.clear();
+  for (const SqlCopy& copy : round.copies().all) states_[copy.name()] = copy.state;
+  succeeded_at_ = Clock::now();
+  current_at_ = succeeded_at_ - round.copies().age;
+  rows_ += round.rows();
+}
+
+void SqlCopier::Failed(const absl::Status& status) {
+  const std::lock_guard lock(mutex_);
+  ++failures_;
+  if (std::exchange(failure_, Words(status)) != Words(status)) {
+    spdlog::error("sql_copies_wait reason={}", InQuotes(failure_));
+  }
+}
+
+std::map<std::string, std::string> SqlCopier::States() const {
+  if (!config_.present) return {};
+  std::map<std::string, std::string> states = states_;
+  for (const std::string& table : config_.tables) states.try_emplace(table, copy_state::kNew);
+  return states;
+}
+
+std::string SqlCopier::Trouble() const {
+  const std::lock_guard lock(mutex_);
+  const Clock::time_point now = Clock::now();
+  for (const auto& [table, state] : States()) {
+    if (state != copy_state::kLive) {
+      return absl::StrCat("the SQL copy of ", table, " is incomplete (", state,
+                          "): see `fastpath-pair status`");
+    }
+    if (!failure_.empty() && now - succeeded_at_ > kFailingIsTrouble) {
+      return "cannot renew the SQL copies: look at the log";
+    }
+    if (now - current_at_ > kSqlCopyFarBehind) {
+      return absl::StrCat("the SQL copies are ", (now - current_at_) / std::chrono::seconds(1),
+                          " s behind");
+    }
+  }
+  return "";
+}
+
+std::string SqlCopier::MetricsText() const {
+  const std::lock_guard lock(mutex_);
+  if (!config_.present) return "";
+  using enum prometheus::MetricType;
+  const Clock::duration lag = Clock::now() - current_at_;
+  monitoring::MetricFamilies families("fastpath_pair_sql_");
+  families.Begin("current", Gauge, "1: the table's copy is complete, and less than 30 s old");
+  for (const auto& [table, state] : States()) {
+    families.Add(state == copy_state::kLive && lag <= kSqlCopyFarBehind ? 1 : 0,
+                 {{"table", table}});
+  }
+  families.Begin("lag_seconds", Gauge, "The age of the complete copies");
+  families.Add(std::chrono::duration<double>(lag).count());
+  families.Begin("rows_total", Counter, "Rows that this daemon has written or deleted");
+  families.Add(static_cast<double>(rows_));
+  families.Begin("failures_total", Counter, "Rounds that have failed: look at the log");
+  families.Add(static_cast<double>(failures_));
+  return families.Text();
+}
+
+}  // namespace fastpath::hybrid

@@ -1,0 +1,162 @@
+#include "client/hybrid/sql/copies.h"
+
+#include <algorithm>
+#include <sstream>
+#include <utility>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "client/hybrid/postgres/texts.h"
+#include "client/hybrid/sql/row.h"
+#include "client/hybrid/sql/schema.h"
+#include "client/hybrid/state/records.h"
+#include "client/witness.h"
+
+namespace fastpath::hybrid {
+namespace {
+
+constexpr char kBeginSqlCopies[] =
+    "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL idle_in_transaction_session_timeout = '10s'; ";
+constexpr char kSqlCopiesLock[] = "(x'667073716c'::bigint)";  // Never-change: "fpsql".
+
+// One statement, so that it shows one moment also without the lock.
+constexpr char kSqlCopiesQuery[] = R"sql(
+SELECT m.format, m.cluster, m.error,
+  (1000 * extract(epoch FROM clock_timestamp() - m.current_at))::bigint,
+  c.name, c.state, c.error, c.journal, c.positions, encode(c.cleared_to, 'hex'),
+  encode(c.scan_after, 'hex'), c.items_copied,
+  to_regclass('fastpath_rows.' || quote_ident(c.relation)) IS NOT NULL,
+  to_regclass('fastpath_sql.' || quote_ident(c.relation)) IS NOT NULL
+FROM fastpath_rows."$moment" m LEFT JOIN fastpath_rows."$copies" c ON true ORDER BY c.name
+)sql";
+
+// positions := (shard " " sequence " " witness " ")*
+std::string TextOfPositions(const ShardPositions& positions) {
+  std::string text;
+  for (const auto& [shard, at] : positions) {
+    absl::StrAppend(&text, shard, " ", at.after, " ", client::EncodeWitness(at.witness), " ");
+  }
+  return text;
+}
+
+// Returns none if the text is damaged.
+ShardPositions PositionsOfText(std::string_view text, uint32_t space) {
+  ShardPositions positions;
+  std::istringstream words{std::string(text)};
+  uint32_t shard = 0;
+  uint64_t after = 0;
+  for (std::string witness; words >> shard >> after >> witness;) {
+    positions[shard] = {space, after, client::DecodeWitness(witness).value_or(api::Witness())};
+  }
+  return TextOfPositions(positions) == text ? positions : ShardPositions();
+}
+
+SqlCopy SqlCopyInRow(const Rows& rows, int row) {
+  const auto text = [&](int column) { return std::string(rows.text(row, column)); };
+  SqlCopy copy{.journal = {.table = text(4), .space = NumberOf<uint32_t>(text(7))},
+               .state = text(5),
+               .error = text(6),
+               .cleared_to = absl::HexStringToBytes(text(9)),
+               .items_copied = NumberOf<uint64_t>(text(11)),
+               .has_view = rows.truth(row, 12) && rows.truth(row, 13)};
+  copy.journal.positions = PositionsOfText(text(8), copy.journal.space);
+  if (!rows.null(row, 10)) copy.scan_after = absl::HexStringToBytes(text(10));
+  if (copy.begun() && copy.journal.positions.empty()) copy.StartOver("its positions are damaged");
+  if (copy.begun() && !rows.truth(row, 12)) copy.StartOver("its table in PostgreSQL was dropped");
+  return copy;
+}
+
+}  // namespace
+
+void SqlCopy::StartOver(std::string why) {
+  *this = {.journal = {.table = name()},
+           .error = "it is copied again: " + std::move(why),
+           .started_over = true};
+}
+
+SqlCopy* SqlCopies::Find(const std::string& name) {
+  const auto found = std::ranges::find(all, name, &SqlCopy::name);
+  return found == all.end() ? nullptr : &*found;
+}
+
+absl::Status SqlCopies::CheckCluster(const std::string& id) const {
+  if (cluster.empty() || cluster == id) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(
+      "the tables in SQL are from the cluster ", cluster, ", but the endpoints lead to ", id,
+      ". If that one has taken its place, as after a recovery, run `fastpath-pair backfill --sql "
+      "TABLE --adopt`, which replaces the rows of all these tables with its items"));
+}
+
+absl::StatusOr<Postgres> ConnectForSql(const PairConfig::Sql& config, const std::stop_token& stop) {
+  absl::StatusOr<Postgres> postgres = Postgres::Connect({.url = config.url,
+                                                         .password_file = config.password_file,
+                                                         .stop_token = stop,
+                                                         .leaves_read_only_server = true});
+  if (!postgres.ok()) return postgres;
+  const absl::StatusOr<Rows> encoding =
+      postgres->Query("SET search_path = pg_catalog; SHOW server_encoding", "read the encoding");
+  if (!encoding.ok()) return encoding.status();
+  if (encoding->text(0, 0) == "UTF8") return postgres;
+  return absl::FailedPreconditionError(absl::StrCat(
+      "the database has the encoding ", std::string(encoding->text(0, 0)), " (PostgreSQL at ",
+      postgres->where(), "), but items need UTF8: name another database by `url` in [sql]"));
+}
+
+absl::StatusOr<std::string> ClusterIdOf(client::Client& client) {
+  const auto map = client.ClusterMap().Wait();
+  if (!map.ok()) return ToStatus(map.failure(), "read the cluster's id");
+  return absl::BytesToHexString(map->cluster_id());
+}
+
+absl::StatusOr<bool> TryLockSqlCopies(Postgres& postgres) {
+  const absl::StatusOr<Rows> locked = postgres.Query(
+      absl::StrCat(kBeginSqlCopies, "SELECT pg_try_advisory_xact_lock", kSqlCopiesLock),
+      "lock the tables in SQL");
+  if (!locked.ok()) return locked.status();
+  return locked->truth(0, 0);
+}
+
+absl::Status LockSqlCopies(Postgres& postgres) {
+  return postgres
+      .Query(absl::StrCat(kBeginSqlCopies, "SELECT pg_advisory_xact_lock", kSqlCopiesLock),
+             "lock the tables in SQL")
+      .status();
+}
+
+absl::StatusOr<SqlCopies> ReadSqlCopies(Postgres& postgres) {
+  const std::string trying = "read the state of the tables in SQL";
+  const absl::StatusOr<Rows> schema =
+      postgres.Query("SELECT to_regclass('fastpath_rows.\"$moment\"')", trying);
+  if (!schema.ok()) return schema.status();
+  if (schema->null(0, 0)) return SqlCopies();
+  const absl::StatusOr<Rows> rows = postgres.Query(kSqlCopiesQuery, trying);
+  if (!rows.ok()) return rows.status();
+  if (rows->size() == 0 || NumberOf<int>(rows->text(0, 0)) != kSqlCopyFormat) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("fastpath_rows.\"$moment\" is empty, or from a newer release (PostgreSQL at ",
+                     postgres.where(), ")"));
+  }
+  SqlCopies copies{.cluster = std::string(rows->text(0, 1)),
+                   .error = std::string(rows->text(0, 2)),
+                   .age = std::chrono::milliseconds(NumberOf<uint64_t>(rows->text(0, 3))),
+                   .all = {}};
+  for (int row = 0; row < rows->size() && !rows->null(row, 4); ++row) {
+    copies.all.push_back(SqlCopyInRow(*rows, row));
+  }
+  return copies;
+}
+
+std::string SqlToSave(const Postgres& postgres, const SqlCopy& copy) {
+  return absl::StrCat(
+      "INSERT INTO fastpath_rows.\"$copies\" AS known VALUES (", postgres.Quote(copy.name()), ", ",
+      postgres.Quote(RelationOf(copy.name())), ", ", postgres.Quote(copy.state), ", ",
+      copy.error.empty() ? "NULL" : postgres.Quote(Printable(copy.error)), ", ", copy.journal.space,
+      ", ", postgres.Quote(TextOfPositions(copy.journal.positions)), ", ",
+      ByteaLiteral(copy.cleared_to), ", ",
+      copy.scan_after ? ByteaLiteral(*copy.scan_after) : "NULL", ", ", copy.items_copied,
+      ") ON CONFLICT (name) DO UPDATE SET (state, error, journal, positions, cleared_to, "
+      "scan_after, items_copied) = (excluded.state, excluded.error, excluded.journal, "
+      "excluded.positions, excluded.cleared_to, excluded.scan_after, excluded.items_copied);");
+}
+
+}  // namespace fastpath::hybrid

@@ -1,0 +1,80 @@
+// The state of the SQL copies, which lies in PostgreSQL beside their rows. It changes only under an
+// advisory lock, and in one transaction with the rows. So a failover or a restore of PostgreSQL
+// takes both back together.
+//
+// Threads: the connection's.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <stop_token>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "client/client.h"
+#include "client/hybrid/mapping/pair_config.h"
+#include "client/hybrid/postgres/postgres.h"
+#include "client/hybrid/sql/journals.h"
+
+namespace fastpath::hybrid {
+
+// Programs read these names, so they never change. Only a live copy can be queried.
+namespace copy_state {
+inline constexpr char kNew[] = "new";  // Only the file names it so far.
+inline constexpr char kCopying[] = "copying";
+inline constexpr char kCatchingUp[] = "catching_up";
+inline constexpr char kLive[] = "live";
+inline constexpr char kMissing[] = "missing";  // Fastpath has no such table.
+inline constexpr char kFailed[] = "failed";
+}  // namespace copy_state
+
+// Older copies make the pair unhealthy.
+inline constexpr std::chrono::seconds kSqlCopyFarBehind{30};
+
+struct SqlCopy {
+  // Its space is 0 until the rows of an earlier copy are deleted, and the new copy has begun.
+  Journal journal;
+  std::string state = copy_state::kCopying;
+  std::string error = {};       // Why it is not live. It never quotes an item.
+  std::string cleared_to = {};  // Before the beginning: the rows up to this id are deleted.
+  // The key parts at which the scan goes on. Empty: at its start. Nothing: it has ended.
+  std::optional<std::string> scan_after = {};
+  uint64_t items_copied = 0;
+  // These two are not stored.
+  bool has_view = false;  // With its rows beneath it.
+  bool started_over = false;
+
+  const std::string& name() const { return journal.table; }
+  bool begun() const { return journal.space != 0; }
+  bool live() const { return state == copy_state::kLive; }
+  void StartOver(std::string why);
+};
+
+struct SqlCopies {
+  std::string cluster;  // The id of the cluster that the rows are from. Empty: there is no schema.
+  std::string error;    // Of the last round, if it failed.
+  std::chrono::milliseconds age{0};  // Of the live copies.
+  std::vector<SqlCopy> all;          // By name.
+
+  SqlCopy* Find(const std::string& name);
+  // FailedPrecondition: the rows are from another cluster than this one.
+  absl::Status CheckCluster(const std::string& id) const;
+};
+
+// FailedPrecondition also if the database cannot hold all texts.
+absl::StatusOr<Postgres> ConnectForSql(const PairConfig::Sql& config,
+                                       const std::stop_token& stop = {});
+absl::StatusOr<std::string> ClusterIdOf(client::Client& client);
+
+// Both begin a transaction. PostgreSQL ends it after 10 s without a statement, so that a frozen
+// program loses the lock. The first returns false if another program has the lock.
+absl::StatusOr<bool> TryLockSqlCopies(Postgres& postgres);
+absl::Status LockSqlCopies(Postgres& postgres);
+
+absl::StatusOr<SqlCopies> ReadSqlCopies(Postgres& postgres);
+// The statement that stores this copy.
+std::string SqlToSave(const Postgres& postgres, const SqlCopy& copy);
+
+}  // namespace fastpath::hybrid

@@ -1,0 +1,52 @@
+// Reads the journals of several tables up to one restore time, the cut. The records up to it hold
+// each transaction whole or not at all (partition/changes/DESIGN.md "Journals").
+//
+// A journal that cannot be continued without a gap gets `lost`, and the others go on. Any other
+// failure fails the call, with PermissionDenied if the access key may not read a table.
+//
+// Threads: any but the client's; the calls block.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/statusor.h"
+#include "client/client.h"
+#include "client/streams/feed.h"
+
+namespace fastpath::hybrid {
+
+using client::internal::ShardPositions;
+
+struct Journal {
+  std::string table;
+  uint32_t space = 0;
+  ShardPositions positions = {};  // Together their shards have each bucket once.
+  std::string lost = {};          // The reason.
+  uint64_t backlog = 0;           // After FindCut: about so many records follow the positions.
+};
+using Journals = std::vector<Journal*>;
+
+// Sets the positions to the present ends of all shards.
+absl::Status BeginAtEnds(client::Client& client, Journal& journal);
+// Finds the journals whose records the cluster has lost. If it has also lost a split, no group
+// would answer the other calls.
+absl::Status CheckWitnesses(client::Client& client, const Journals& journals);
+// Whether no acknowledged write lies after the positions. It costs no Raft entry.
+absl::StatusOr<bool> AreQuiet(client::Client& client, const Journals& journals);
+// Returns a cut that includes each write that was acknowledged or read before the call. It waits
+// until all records up to the cut exist, and calls `pause` between its tries.
+absl::StatusOr<uint64_t> FindCut(client::Client& client, const Journals& journals,
+                                 absl::FunctionRef<absl::Status()> pause);
+
+using TakeRecord = absl::FunctionRef<absl::Status(const client::StreamRecord&)>;
+// Passes on the records up to the cut, each item's in order, and moves each position to its first
+// later record. So the next call may repeat some. Returns false if it has stopped at `until`.
+// Aborted: a group has just split, and the caller must undo the records and begin again.
+absl::StatusOr<bool> Replay(client::Client& client, Journal& journal, uint64_t cut,
+                            std::chrono::steady_clock::time_point until, TakeRecord take);
+
+}  // namespace fastpath::hybrid

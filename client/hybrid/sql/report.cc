@@ -1,0 +1,82 @@
+#include "client/hybrid/sql/report.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "client/hybrid/postgres/texts.h"
+#include "client/hybrid/sql/row.h"
+
+namespace fastpath::hybrid {
+namespace {
+
+// A daemon renews the copies twice a second.
+constexpr std::chrono::seconds kUnrenewedIsSuspect{10};
+
+std::string DetailsOfSqlCopy(const SqlReport& report, const SqlCopy& copy) {
+  if (copy.live()) return absl::StrCat("lag ", report.copies.age.count(), " ms");
+  if (copy.state != copy_state::kCopying) return copy.error;
+  return absl::StrCat(copy.items_copied, " items", copy.error.empty() ? "" : "; ", copy.error);
+}
+
+absl::Status CompareWithCluster(client::Client& client, const SqlCopies& copies) {
+  const absl::StatusOr<std::string> cluster = ClusterIdOf(client);
+  return cluster.ok() ? copies.CheckCluster(*cluster) : cluster.status();
+}
+
+}  // namespace
+
+bool SqlReport::healthy() const {
+  return problem.empty() && std::ranges::all_of(copies.all, &SqlCopy::live);
+}
+
+SqlReport ReadSqlReport(client::Client& client, const PairConfig::Sql& config) {
+  absl::StatusOr<Postgres> postgres = ConnectForSql(config);
+  absl::StatusOr<SqlCopies> copies = postgres.ok() ? ReadSqlCopies(*postgres) : postgres.status();
+  if (!copies.ok()) return {{}, Words(copies.status())};
+  SqlReport report{*std::move(copies), ""};
+  report.problem = Words(CompareWithCluster(client, report.copies));
+  if (report.problem.empty()) report.problem = report.copies.error;
+  if (report.problem.empty() && !report.copies.all.empty() &&
+      report.copies.age > kUnrenewedIsSuspect) {
+    report.problem = absl::StrCat("no daemon has renewed them for ",
+                                  report.copies.age / std::chrono::seconds(1), " s");
+  }
+  for (const std::string& table : config.tables) {
+    if (report.copies.Find(table) != nullptr) continue;
+    report.copies.all.push_back({.journal = {.table = table},
+                                 .state = copy_state::kNew,
+                                 .error = "no daemon has begun it: start one, or look at its log"});
+  }
+  return report;
+}
+
+std::string TextOf(const SqlReport& report) {
+  std::string text = "tables in SQL:\n";
+  if (!report.problem.empty()) absl::StrAppend(&text, "WARNING ", report.problem, "\n");
+  int width = 0;
+  for (const SqlCopy& copy : report.copies.all) {
+    width = std::max(width, static_cast<int>(copy.name().size()));
+  }
+  for (const SqlCopy& copy : report.copies.all) {
+    absl::StrAppendFormat(&text, "%-*s  %-11s  %s\n", width, copy.name(), copy.state,
+                          DetailsOfSqlCopy(report, copy));
+  }
+  return text;
+}
+
+void AddSqlReport(model::JsonWriter& json, const SqlReport& report) {
+  json.BeginObject().Name("healthy").Bool(report.healthy());
+  json.Name("problem").String(report.problem).Name("tables").BeginArray();
+  for (const SqlCopy& copy : report.copies.all) {
+    json.BeginObject().Name("name").String(copy.name()).Name("state").String(copy.state);
+    json.Name("view").String(ViewOf(copy.name())).Name("lag_ms");
+    copy.live() ? json.Number(static_cast<uint64_t>(report.copies.age.count())) : json.Raw("null");
+    json.Name("items_copied").Number(copy.items_copied);
+    json.Name("error").String(copy.error).EndObject();
+  }
+  json.EndArray().EndObject();
+}
+
+}  // namespace fastpath::hybrid

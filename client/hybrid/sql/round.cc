@@ -1,0 +1,309 @@
+#include "client/hybrid/sql/round.h"
+
+#include <spdlog/spdlog.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "client/hybrid/postgres/texts.h"
+#include "client/hybrid/rows/launch.h"
+#include "client/hybrid/sql/schema.h"
+#include "client/hybrid/state/records.h"
+#include "client/hybrid/workers/stop.h"
+#include "client/hybrid/workers/worker.h"
+#include "partition/protocol/backoff.h"
+
+namespace fastpath::hybrid {
+namespace {
+
+// A round is short, since its transaction delays the snapshots of the mappings' copies.
+constexpr std::chrono::milliseconds kFillSlice{500};
+constexpr std::chrono::seconds kReplaySlice{3};
+constexpr std::chrono::seconds kKeepLockEvery{2};
+constexpr std::chrono::seconds kRefusalLasts{5};
+constexpr Backoff<std::chrono::milliseconds> kCutPauses{std::chrono::milliseconds(3),
+                                                        std::chrono::milliseconds(200)};
+constexpr size_t kNewCopiesLimit = 20;     // In one round. Each takes some of PostgreSQL's locks.
+constexpr int kClearedRowsLimit = 10'000;  // In one statement.
+
+// The other classes are about the server or the transaction: connections, conflicts, full disks.
+bool IsAboutOneTable(const std::string& sql_state) {
+  const std::string kind = sql_state.substr(0, 2);
+  return kind == "22" || kind == "23" || kind == "42" || kind == "54" || kind == "P0";
+}
+
+bool CannotBeRead(const client::Result<api::Table>& table) {
+  return table.code() == api::TABLE_NOT_FOUND ||
+         (table.ok() && (table->state() == api::DELETING || !table->restoring().empty()));
+}
+
+}  // namespace
+
+absl::Status SqlRound::Run(const std::vector<std::string>& tables) {
+  const absl::StatusOr<bool> locked = TryLockSqlCopies(postgres_);
+  if (!locked.ok()) return locked.status();
+  absl::StatusOr<SqlCopies> saved = ReadSqlCopies(postgres_);
+  if (!saved.ok()) return saved.status();
+  copies_ = *std::move(saved);
+  absl::Status status = copies_.CheckCluster(session_.cluster);
+  if (status.ok() && *locked) status = Serve(tables);
+  if (status.ok() && *locked) return status;
+  const absl::Status undone = postgres_.Query("ROLLBACK", "undo a round").status();
+  return status.ok() || (absl::IsAborted(status) && !undone.ok()) ? undone : status;
+}
+
+absl::Status SqlRound::Serve(const std::vector<std::string>& tables) {
+  std::map<std::string, std::string> before;
+  for (const SqlCopy& copy : copies_.all) {
+    if (!copy.started_over) before[copy.name()] = SqlToSave(postgres_, copy);
+  }
+  if (absl::Status added = AddCopies(tables); !added.ok()) return added;
+  const Clock::time_point until = Clock::now() + kFillSlice;
+  std::vector<SqlCopy*> followed;
+  for (SqlCopy& copy : copies_.all) {
+    if (IsLeftOut(copy)) continue;
+    // Users can make their own views before Fastpath has the table.
+    absl::Status status =
+        copy.has_view ? absl::OkStatus() : CreateSqlRelations(postgres_, copy.name());
+    if (status.ok() && (!copy.begun() || copy.scan_after)) status = Fill(copy, until);
+    if (!status.ok()) return Blame(copy, status);
+    if (copy.begun()) followed.push_back(&copy);
+  }
+  // The cut must come after the scans, so that it includes all that they have read.
+  const absl::Status status = Follow(std::move(followed));
+  return status.ok() ? Commit(before) : status;
+}
+
+absl::Status SqlRound::AddCopies(const std::vector<std::string>& tables) {
+  if (copies_.cluster.empty()) {
+    if (absl::Status made = CreateSqlSchema(postgres_, session_.cluster); !made.ok()) return made;
+  }
+  size_t added = 0;
+  for (const std::string& table : tables) {
+    if (added == kNewCopiesLimit || copies_.Find(table) != nullptr) continue;
+    copies_.all.push_back({.journal = {.table = table}});
+    ++added;
+  }
+  return absl::OkStatus();
+}
+
+bool SqlRound::IsLeftOut(SqlCopy& copy) {
+  const auto found = session_.refused.find(copy.name());
+  if (found == session_.refused.end() || Clock::now() >= found->second.until) return false;
+  copy.state = copy_state::kFailed;
+  copy.error = found->second.error;
+  return true;
+}
+
+absl::Status SqlRound::Fill(SqlCopy& copy, Clock::time_point until) {
+  if (absl::Status kept = KeepLock(); !kept.ok()) return kept;
+  const client::Result<api::Table> table = session_.client.DescribeTable(copy.name()).Wait();
+  if (CannotBeRead(table)) {
+    copy = {.journal = {.table = copy.name()},
+            .state = copy_state::kMissing,
+            .error = "Fastpath has no table of this name"};
+    return absl::OkStatus();
+  }
+  if (!table.ok()) {
+    const absl::Status status = ToStatus(table.failure(), "describe the table " + copy.name());
+    const bool lasts = table.code() == api::ACCESS_DENIED && !copy.begun();
+    return lasts ? Refuse(copy, status, Words(status)) : status;
+  }
+  if (copy.state != copy_state::kCopying) copy.error.clear();
+  copy.state = copy_state::kCopying;
+  if (copy.begun() && copy.journal.space != table->journal().space()) {
+    copy.StartOver("the table has another journal");
+  }
+  if (!copy.begun() && !table->sql_copy()) return OpenJournal(copy);
+  // Until all groups have the journal, a transaction may lack its restore time.
+  if (!copy.begun() && !table->writes_change()) {
+    if (absl::Status begun = Begin(copy, *table, until); !begun.ok()) return begun;
+  }
+  return copy.begun() ? Scan(copy, *table, until) : absl::OkStatus();
+}
+
+absl::Status SqlRound::OpenJournal(SqlCopy& copy) {
+  api::UpdateTableRequest change;
+  change.set_name(copy.name());
+  change.set_sql_copy(true);
+  const client::Result<api::Table> changed = session_.client.UpdateTable(change).Wait();
+  if (changed.ok() || changed.code() == api::TABLE_BUSY) return absl::OkStatus();
+  const absl::Status status = ToStatus(changed.failure(), "open the journal of " + copy.name());
+  const char* const advice = changed.code() == api::UNIMPLEMENTED
+                                 ? ". All nodes need version 0.5, and no hold of an older version"
+                                 : "";
+  return Refuse(copy, status, Words(status) + advice);
+}
+
+// TRUNCATE would show an empty table to a statement whose snapshot still has the copy as live.
+absl::Status SqlRound::Begin(SqlCopy& copy, const api::Table& table, Clock::time_point until) {
+  const std::string rows = RowsOf(copy.name());
+  has_more_ = true;
+  while (Clock::now() < until) {
+    const absl::StatusOr<Rows> last = postgres_.Query(
+        absl::StrCat(
+            "WITH gone AS (DELETE FROM ", rows, " WHERE id = ANY (ARRAY(SELECT id FROM ", rows,
+            " WHERE id > ", ByteaLiteral(copy.cleared_to), " ORDER BY id LIMIT ", kClearedRowsLimit,
+            ")) RETURNING id) SELECT encode(id, 'hex') FROM gone ORDER BY id DESC LIMIT 1"),
+        "delete the earlier copy of " + copy.name());
+    if (!last.ok()) return last.status();
+    if (last->size() > 0) {
+      copy.cleared_to = absl::HexStringToBytes(std::string(last->text(0, 0)));
+      continue;
+    }
+    Journal journal{.table = copy.name(), .space = table.journal().space()};
+    const absl::Status ends = BeginAtEnds(session_.client, journal);
+    if (absl::IsPermissionDenied(ends)) return Refuse(copy, ends, Words(ends));
+    if (!ends.ok() || !journal.lost.empty()) return ends;
+    copy = {.journal = std::move(journal), .error = copy.error, .scan_after = ""};
+    spdlog::info("sql_copy_begins table={}", copy.name());
+    break;
+  }
+  return absl::OkStatus();
+}
+
+// Fastpath reads the next page while PostgreSQL writes this one.
+absl::Status SqlRound::Scan(SqlCopy& copy, const api::Table& table, Clock::time_point until) {
+  has_more_ = true;
+  if (Clock::now() >= until) return absl::OkStatus();
+  const auto ask = [&] {
+    const auto from = client::ScanOptions().StartAfter(KeyOfParts(copy.name(), *copy.scan_after));
+    return Launch(session_.client.Scan(copy.name(), from));
+  };
+  for (Pending<client::Page> next = ask(); next.valid();) {
+    const client::Result<client::Page> page = next.get();
+    if (!page.ok()) return ToStatus(page.failure(), "scan the table " + copy.name());
+    copy.scan_after = page->last_key ? std::optional(PartsOfKey(*page->last_key)) : std::nullopt;
+    if (copy.scan_after && Clock::now() < until) next = ask();
+    RowBatch batch;
+    for (const client::Item& item : page->items) batch.Add(KeyOfScanned(table, item), &item);
+    copy.items_copied += page->items.size();
+    if (absl::Status written = Write(copy, batch); !written.ok()) return written;
+  }
+  if (copy.scan_after) return absl::OkStatus();
+  return postgres_.Query("ANALYZE (SKIP_LOCKED) " + RowsOf(copy.name()), "analyse " + copy.name())
+      .status();
+}
+
+absl::Status SqlRound::Follow(std::vector<SqlCopy*> copies) {
+  const auto journals = [&copies] {
+    Journals kept;
+    for (SqlCopy* const copy : copies) {
+      if (copy->journal.lost.empty()) kept.push_back(&copy->journal);
+    }
+    return kept;
+  };
+  absl::Status status = KeepLock();
+  if (status.ok() && !session_.witnesses_hold) status = CheckWitnesses(session_.client, journals());
+  if (!status.ok()) return status;
+  const absl::StatusOr<bool> quiet =
+      std::exchange(session_.busy, false) ? false : AreQuiet(session_.client, journals());
+  if (!quiet.ok()) return quiet.status();
+  if (*quiet) {
+    for (SqlCopy* const copy : copies) Settle(*copy, /*whole=*/true);
+    return absl::OkStatus();
+  }
+  uint32_t tries = 0;
+  const absl::StatusOr<uint64_t> cut = FindCut(session_.client, journals(), [&] {
+    return SleepFor(kCutPauses.At(tries++), session_.stop) ? KeepLock() : StoppedError();
+  });
+  if (!cut.ok()) return cut.status();
+  // A table that is far behind must not take the time of the others.
+  std::ranges::sort(copies, {}, [](const SqlCopy* copy) { return copy->journal.backlog; });
+  const Clock::time_point until = Clock::now() + kReplaySlice;
+  for (SqlCopy* const copy : copies) {
+    const absl::StatusOr<bool> whole =
+        copy->journal.lost.empty() ? Apply(*copy, *cut, until) : false;
+    if (!whole.ok()) return Blame(*copy, whole.status());
+    Settle(*copy, *whole);
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<bool> SqlRound::Apply(SqlCopy& copy, uint64_t cut, Clock::time_point until) {
+  if (absl::Status kept = KeepLock(); !kept.ok()) return kept;
+  RowBatch batch;
+  absl::StatusOr<bool> whole =
+      Replay(session_.client, copy.journal, cut, until, [&](const client::StreamRecord& record) {
+        session_.busy = true;
+        batch.Add(record.key, record.new_item ? &*record.new_item : nullptr);
+        return batch.full() ? Write(copy, batch) : absl::OkStatus();
+      });
+  if (!whole.ok()) return whole;
+  const absl::Status written = Write(copy, batch);
+  return written.ok() ? whole : written;
+}
+
+void SqlRound::Settle(SqlCopy& copy, bool whole) {
+  if (!copy.journal.lost.empty()) {
+    spdlog::warn("sql_copy_begins_again table={} reason={}", copy.name(),
+                 InQuotes(copy.journal.lost));
+    has_more_ = true;
+    return copy.StartOver(copy.journal.lost);
+  }
+  has_more_ = has_more_ || !whole;
+  if (copy.scan_after) return;
+  if (whole && !copy.live()) spdlog::info("sql_copy_live table={}", copy.name());
+  copy.state = whole ? copy_state::kLive : copy_state::kCatchingUp;
+  copy.error.clear();
+}
+
+// now() is the transaction's start, so it lies before all of this round's reads.
+absl::Status SqlRound::Commit(const std::map<std::string, std::string>& before) {
+  std::string sql;
+  for (const SqlCopy& copy : copies_.all) {
+    const std::string save = SqlToSave(postgres_, copy);
+    const auto known = before.find(copy.name());
+    if (known == before.end() || known->second != save) sql += save;
+  }
+  const absl::StatusOr<Rows> committed = postgres_.Query(
+      sql + "UPDATE fastpath_rows.\"$moment\" SET current_at = now(), error = NULL; COMMIT",
+      "commit the tables in SQL");
+  if (!committed.ok()) return committed.status();
+  session_.witnesses_hold = true;
+  std::erase_if(session_.refused, [this](const auto& each) {
+    const SqlCopy* const copy = copies_.Find(each.first);
+    return copy == nullptr || copy->state != copy_state::kFailed;
+  });
+  copies_.age = std::chrono::duration_cast<std::chrono::milliseconds>(Clock::now() - began_);
+  copies_.error.clear();
+  return absl::OkStatus();
+}
+
+absl::Status SqlRound::Write(const SqlCopy& copy, RowBatch& batch) {
+  if (batch.size() == 0) return absl::OkStatus();
+  rows_ += batch.size();
+  const std::string sql = std::exchange(batch, {}).Writes(copy.name());
+  return postgres_.Query(sql, "write the copy of " + copy.name()).status();
+}
+
+// PostgreSQL's message may quote an item, and more roles may read the status than the table.
+absl::Status SqlRound::Blame(const SqlCopy& copy, const absl::Status& status) {
+  const std::string state = SqlState(status);
+  if (!IsAboutOneTable(state)) return status;
+  return Refuse(copy, status,
+                absl::StrCat("PostgreSQL refuses to create or change ", RowsOf(copy.name()),
+                             " or its view (SQLSTATE ", state,
+                             "); the log of fastpath-pair has its message"));
+}
+
+absl::Status SqlRound::Refuse(const SqlCopy& copy, const absl::Status& status,
+                              const std::string& error) {
+  SqlSession::Refusal& known = session_.refused[copy.name()];
+  if (known.error != error) {
+    spdlog::error("sql_copy_failed table={} reason={}", copy.name(), InQuotes(Words(status)));
+  }
+  known = {error, Clock::now() + kRefusalLasts};
+  return absl::AbortedError(status.message());
+}
+
+absl::Status SqlRound::KeepLock() {
+  if (session_.stop.stop_requested()) return StoppedError();
+  if (Clock::now() < kept_ + kKeepLockEvery) return absl::OkStatus();
+  kept_ = Clock::now();
+  return postgres_.Query("SELECT", "keep the lock of the tables in SQL").status();
+}
+
+}  // namespace fastpath::hybrid

@@ -1,0 +1,153 @@
+#include "client/hybrid/sql/row.h"
+
+#include <utility>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "client/hybrid/postgres/postgres.h"
+#include "partition/auth/sigv4.h"
+#include "partition/model/json.h"
+#include "partition/model/key.h"
+
+namespace fastpath::hybrid {
+namespace {
+
+constexpr size_t kRelationNameBytes = 63;  // PostgreSQL's limit.
+constexpr size_t kNameDigestDigits = 8;
+constexpr size_t kRowHashBytes = 8;
+constexpr size_t kLongRowIdBytes = 2000;  // An entry of PostgreSQL's index has at most 2,704.
+
+// PostgreSQL has no character U+0000, so it becomes U+FFFD.
+void ReplaceNulEscapes(std::string& json) {
+  if (json.find("\\u0000") == std::string::npos) return;
+  for (size_t at = json.find('\\'); at != std::string::npos; at = json.find('\\', at + 2)) {
+    if (json.compare(at + 1, 5, "u0000") == 0) json.replace(at + 2, 4, "fffd");
+  }
+}
+
+std::string JsonOfRow(const std::string& id, const client::Key& key, const client::Item& item) {
+  model::JsonWriter json;
+  json.BeginArray().String(absl::BytesToHexString(id));
+  json.Value(key.partition, model::Dialect::kPlain);
+  json.Value(key.sort.value_or(client::Value::Null()), model::Dialect::kPlain);
+  std::string text = json.Item(item, model::Dialect::kPlain).EndArray().Take();
+  ReplaceNulEscapes(text);
+  return text;
+}
+
+}  // namespace
+
+std::string RelationOf(const std::string& table) {
+  if (table.size() <= kRelationNameBytes && table != "status") return table;
+  // No table of Fastpath has a $ in its name.
+  return absl::StrCat(table.substr(0, kRelationNameBytes - kNameDigestDigits - 1), "$",
+                      auth::Hex(auth::Sha256(table)).substr(0, kNameDigestDigits));
+}
+
+std::string RowsOf(const std::string& table) {
+  return "fastpath_rows." + Postgres::QuoteName(RelationOf(table));
+}
+
+std::string ViewOf(const std::string& table) {
+  return "fastpath_sql." + Postgres::QuoteName(RelationOf(table));
+}
+
+// A scan of a table that was made again meanwhile may bring other keys. The next look at the
+// journal discards such rows.
+client::Key KeyOfScanned(const api::Table& table, const client::Item& item) {
+  const auto part = [&item](const api::KeyAttribute& attribute) {
+    const client::Value* const value = item.Find(attribute.name());
+    const bool fits = value != nullptr && value->is(model::KeyModelType(attribute.type()));
+    return fits ? *value : client::Value::String("");
+  };
+  client::Key key(table.name(), part(table.partition_key()));
+  if (!table.sort_key().name().empty()) key.sort = part(table.sort_key());
+  return key;
+}
+
+std::string PartsOfKey(const client::Key& key) {
+  std::string parts;
+  model::AppendKeyPart(parts, key.partition);
+  if (key.sort) model::AppendKeyPart(parts, *key.sort);
+  return parts;
+}
+
+std::optional<client::Key> KeyOfParts(const std::string& table, std::string_view parts) {
+  absl::StatusOr<client::Value> partition = model::TakeKeyPart(parts);
+  if (!partition.ok()) return std::nullopt;
+  client::Key key(table, *std::move(partition));
+  if (parts.empty()) return key;
+  absl::StatusOr<client::Value> sort = model::TakeKeyPart(parts);
+  if (!sort.ok() || !parts.empty()) return std::nullopt;
+  key.sort = *std::move(sort);
+  return key;
+}
+
+std::string RowIdOf(const client::Key& key) {
+  std::string parts;
+  model::AppendKeyPart(parts, key.partition);
+  const uint64_t hash = model::KeyHash(parts);
+  if (key.sort) model::AppendKeyPart(parts, *key.sort);
+  std::string id;
+  for (int shift = 56; shift >= 0; shift -= 8) id += static_cast<char>(hash >> shift);
+  id += parts;
+  if (id.size() < kLongRowIdBytes) return id;
+  const auth::Digest digest = auth::Sha256(parts);
+  id.resize(kLongRowIdBytes - digest.size());
+  return id.append(digest.begin(), digest.end());
+}
+
+std::optional<client::Key> KeyOfRowId(const std::string& table, std::string_view id) {
+  if (id.size() <= kRowHashBytes || id.size() >= kLongRowIdBytes) return std::nullopt;
+  return KeyOfParts(table, id.substr(kRowHashBytes));
+}
+
+std::string ByteaLiteral(std::string_view bytes) {
+  return absl::StrCat("'\\x", absl::BytesToHexString(std::string(bytes)), "'::bytea");
+}
+
+void RowBatch::Add(const client::Key& key, const client::Item* item) {
+  std::string id = RowIdOf(key);
+  std::string row = item != nullptr ? JsonOfRow(id, key, *item) : "";
+  added_bytes_ += 2 * id.size() + row.size();
+  rows_.insert_or_assign(rows_.end(), std::move(id), std::move(row));
+}
+
+// Each connection has standard_conforming_strings, so only the quote is special in a literal.
+std::string RowBatch::Present() const {
+  std::string json;
+  for (const auto& [id, row] : rows_) {
+    if (!row.empty()) absl::StrAppend(&json, json.empty() ? "" : ",", row);
+  }
+  if (json.empty()) return "";
+  absl::StrReplaceAll({{"'", "''"}}, &json);
+  return absl::StrCat(
+      "SELECT decode(r->>0, 'hex') AS id, r->>1 AS pk, r->>2 AS sk, r->3 AS item "
+      "FROM jsonb_array_elements('[",
+      json, "]') AS r");
+}
+
+std::string RowBatch::Deleted() const {
+  std::string ids;
+  for (const auto& [id, row] : rows_) {
+    if (!row.empty()) continue;
+    absl::StrAppend(&ids, ids.empty() ? "" : ",", "\"\\\\x", absl::BytesToHexString(id), "\"");
+  }
+  return ids.empty() ? "" : absl::StrCat("'{", ids, "}'::bytea[]");
+}
+
+std::string RowBatch::Writes(const std::string& table) const {
+  std::string sql;
+  if (const std::string deleted = Deleted(); !deleted.empty()) {
+    absl::StrAppend(&sql, "DELETE FROM ", RowsOf(table), " WHERE id = ANY (", deleted, ");");
+  }
+  if (const std::string present = Present(); !present.empty()) {
+    absl::StrAppend(&sql, "INSERT INTO ", RowsOf(table), " AS known (id, pk, sk, item) ", present,
+                    " ON CONFLICT (id) DO UPDATE SET item = excluded.item"
+                    " WHERE known.item <> excluded.item;");
+  }
+  return sql;
+}
+
+}  // namespace fastpath::hybrid

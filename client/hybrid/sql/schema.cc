@@ -1,0 +1,163 @@
+#include "client/hybrid/sql/schema.h"
+
+#include "absl/strings/str_cat.h"
+#include "client/hybrid/sql/row.h"
+#include "partition/auth/sigv4.h"
+
+namespace fastpath::hybrid {
+namespace {
+
+// An administrator may have made the schemas, for a role that may not create any.
+constexpr char kSqlSchemas[] = R"sql(
+DO $$ BEGIN
+  IF to_regnamespace('fastpath_sql') IS NULL THEN CREATE SCHEMA fastpath_sql; END IF;
+  IF to_regnamespace('fastpath_rows') IS NULL THEN CREATE SCHEMA fastpath_rows; END IF;
+END $$;
+)sql";
+
+// "$moment" has one row, so an idle round writes only that. copies.h explains "$copies".
+constexpr char kSqlStateTables[] = R"sql(
+CREATE TABLE fastpath_rows."$moment" (
+  format integer PRIMARY KEY, cluster text NOT NULL, current_at timestamptz, error text);
+CREATE TABLE fastpath_rows."$copies" (
+  name text PRIMARY KEY, relation text NOT NULL UNIQUE, state text NOT NULL, error text,
+  journal bigint NOT NULL, positions text NOT NULL, cleared_to bytea NOT NULL, scan_after bytea,
+  items_copied bigint NOT NULL);
+CREATE VIEW fastpath_sql.status AS
+  SELECT c.name, c.state, CASE WHEN c.state = 'live' THEN m.current_at END AS current_at,
+    coalesce(c.error, m.error) AS error, c.relation AS view, c.items_copied
+  FROM fastpath_rows."$copies" c, fastpath_rows."$moment" m;
+)sql";
+
+// The view passes the status, so that its readers need no right on that. A snapshot that lasts for
+// a whole transaction is judged by that transaction's start.
+constexpr char kSqlReadable[] = R"sql(
+CREATE OR REPLACE FUNCTION fastpath_sql.readable(name text, known fastpath_sql.status)
+RETURNS boolean STABLE PARALLEL SAFE LANGUAGE plpgsql AS $$
+DECLARE
+  max_lag interval := coalesce(nullif(current_setting('fastpath.max_lag', true), ''), '5 minutes');
+  seen_at timestamptz := CASE WHEN current_setting('transaction_isolation') LIKE 'read %'
+    THEN statement_timestamp() ELSE transaction_timestamp() END;
+BEGIN
+  IF known.current_at IS NULL THEN
+    RAISE object_not_in_prerequisite_state USING
+      MESSAGE = format('the copy of the table %s is incomplete (%s)', name, known.state),
+      DETAIL = coalesce(known.error, 'fastpath-pair has not finished it yet.'),
+      HINT = 'CALL fastpath_sql.wait(), or look at fastpath_sql.status.';
+  ELSIF seen_at - known.current_at > max_lag THEN
+    RAISE object_not_in_prerequisite_state USING
+      MESSAGE = format('the copy of the table %s is too old: it is from %s', name, known.current_at),
+      DETAIL = coalesce(known.error, 'No fastpath-pair has renewed it since then.'),
+      HINT = 'To read it anyway, SET fastpath.max_lag to a longer interval.';
+  END IF;
+  RETURN true;
+END $$;
+)sql";
+
+constexpr char kSqlWait[] = R"sql(
+CREATE OR REPLACE PROCEDURE fastpath_sql.wait(timeout interval DEFAULT '30 seconds')
+LANGUAGE plpgsql AS $$
+DECLARE
+  began timestamptz := clock_timestamp();
+  late record;
+BEGIN
+  IF current_setting('transaction_isolation') NOT LIKE 'read %' THEN
+    RAISE invalid_transaction_state USING
+      MESSAGE = 'fastpath_sql.wait() needs READ COMMITTED, since this snapshot cannot get newer',
+      HINT = 'Call it before this transaction, within BEGIN ISOLATION LEVEL READ COMMITTED.';
+  END IF;
+  LOOP
+    SELECT * INTO late FROM fastpath_sql.status WHERE (current_at >= began) IS NOT TRUE
+      ORDER BY state = 'live', name LIMIT 1;
+    EXIT WHEN NOT FOUND;
+    IF clock_timestamp() - began >= coalesce(timeout, '30 seconds') THEN
+      RAISE object_not_in_prerequisite_state USING
+        MESSAGE = format('the copy of the table %s is not current (%s)', late.name, late.state),
+        DETAIL = coalesce(late.error, 'Is fastpath-pair running?'),
+        HINT = 'Look at fastpath_sql.status.';
+    END IF;
+    PERFORM pg_sleep(0.02);
+  END LOOP;
+END $$;
+)sql";
+
+// Indexes may use these two, so no value may raise an error. They test each value before its cast,
+// because an EXCEPTION block would forbid parallel plans.
+constexpr char kSqlConversions[] = R"sql(
+CREATE OR REPLACE FUNCTION fastpath_sql.number(value jsonb) RETURNS numeric
+IMMUTABLE PARALLEL SAFE LANGUAGE sql
+RETURN CASE jsonb_typeof(value)
+  WHEN 'number' THEN value::numeric
+  WHEN 'string' THEN CASE
+    WHEN (value #>> '{}') COLLATE "C" ~ '^[-+]?[0-9]{1,130}(\.[0-9]{1,170})?([eE][-+]?[0-9]{1,3})?$'
+    THEN (value #>> '{}')::numeric END END;
+
+CREATE OR REPLACE FUNCTION fastpath_sql.time(value jsonb) RETURNS timestamptz
+IMMUTABLE STRICT PARALLEL SAFE LANGUAGE plpgsql AS $$
+DECLARE
+  iso text COLLATE "C";
+BEGIN
+  IF jsonb_typeof(value) = 'number' THEN
+    -- As seconds, 10^11 would be in the year 5138. As milliseconds it is in 1973.
+    IF abs(value::numeric) < 1e11 THEN RETURN to_timestamp(value::numeric); END IF;
+    IF abs(value::numeric) < 1e14 THEN RETURN to_timestamp(value::numeric / 1000); END IF;
+    RETURN NULL;
+  END IF;
+  iso := value #>> '{}';
+  IF iso IS NULL OR iso LIKE '0000%' OR iso !~ ('^[0-9]{4}-(0[1-9]|1[0-2])-(0[1-9]|[12][0-9]|3[01])'
+      '([T ]([01][0-9]|2[0-3]):[0-5][0-9](:[0-5][0-9](\.[0-9]{1,9})?)?'
+      '(Z|[-+](0[0-9]|1[0-5])(:?[0-5][0-9])?)?)?$') THEN
+    RETURN NULL;
+  END IF;
+  IF substr(iso, 9, 2) > '28' AND substr(iso, 9, 2)::int > extract(day FROM
+      make_date(left(iso, 4)::int, substr(iso, 6, 2)::int, 1) + interval '1 month - 1 day') THEN
+    RETURN NULL;
+  END IF;
+  IF translate(substr(iso, 11), 'Z+-', '') = substr(iso, 11) THEN
+    RETURN iso::timestamp AT TIME ZONE 'UTC';
+  END IF;
+  RETURN iso::timestamptz;
+END $$;
+)sql";
+
+// The join with an empty row keeps PostgreSQL from passing writes through the view.
+std::string SqlOfView(const Postgres& postgres, const std::string& table) {
+  const std::string name = postgres.Quote(table);
+  return absl::StrCat("CREATE VIEW ", ViewOf(table), " AS SELECT pk, sk, item FROM ", RowsOf(table),
+                      " CROSS JOIN (SELECT) AS \"$read_only\" WHERE fastpath_sql.readable(", name,
+                      ", (SELECT s FROM fastpath_sql.status s WHERE s.name = ", name, "));");
+}
+
+// The usual name of the primary key could be that of another table.
+std::string SqlOfRowsTable(const std::string& table) {
+  return absl::StrCat("CREATE TABLE ", RowsOf(table), " (id bytea CONSTRAINT \"$",
+                      auth::Hex(auth::Sha256(table)).substr(0, 16),
+                      "\" PRIMARY KEY, pk text NOT NULL, sk text, item jsonb NOT NULL);");
+}
+
+}  // namespace
+
+absl::Status CreateSqlSchema(Postgres& postgres, const std::string& cluster) {
+  return postgres
+      .Query(absl::StrCat(kSqlSchemas, kSqlStateTables, kSqlReadable, kSqlWait, kSqlConversions,
+                          "INSERT INTO fastpath_rows.\"$moment\" VALUES (", kSqlCopyFormat, ", ",
+                          postgres.Quote(cluster), ")"),
+             "create the schemas fastpath_sql and fastpath_rows")
+      .status();
+}
+
+absl::Status CreateSqlRelations(Postgres& postgres, const std::string& table) {
+  const std::string trying = "create the copy of " + table;
+  const absl::StatusOr<Rows> found =
+      postgres.Query(absl::StrCat("SELECT to_regclass(", postgres.Quote(RowsOf(table)),
+                                  "), to_regclass(", postgres.Quote(ViewOf(table)), ")"),
+                     trying);
+  if (!found.ok()) return found.status();
+  // A user's own view or table of that name must not pass for the copy.
+  const std::string sql = found->null(0, 0)   ? SqlOfRowsTable(table) + SqlOfView(postgres, table)
+                          : found->null(0, 1) ? SqlOfView(postgres, table)
+                                              : "";
+  return sql.empty() ? absl::OkStatus() : postgres.Query(sql, trying).status();
+}
+
+}  // namespace fastpath::hybrid

@@ -1,0 +1,218 @@
+"""The SQL copy stays exact through faults of the daemon, of Fastpath and of PostgreSQL."""
+
+import contextlib
+import shutil
+import signal
+import subprocess
+import unittest
+
+import stores
+from bank import Bank
+from effort import amount
+from node import free_ports, suspend
+from stores import eventually, pair
+
+
+def bulk(count, size=100):
+    return ({"id": f"bulk-{number}", "text": "x" * size} for number in range(count))
+
+
+class Faults(stores.Case):
+    def begin(self, name, **settings):
+        bank = Bank(self, name)
+        bank.start()
+        bank.sell(20)  # The first copy meets items and writes.
+        daemon = self.daemon(*bank.tables, **settings)
+        bank.go_on()
+        return bank, daemon
+
+    def test_reports_add_up(self):
+        bank, _ = self.begin("plain")
+        bank.go_on(amount(4, 60))
+        bank.check()
+
+    def test_two_daemons_that_are_killed_or_frozen(self):
+        bank, first = self.begin("killed")
+        second = self.daemon(bank.tables[0], name="second")  # It serves the other table too.
+        for _ in range(amount(1, 10)):
+            for daemon in (first, second):
+                daemon.kill()
+                bank.go_on(1)
+                daemon.start()
+        second.kill()
+        with contextlib.closing(self.connect()) as blocker, blocker.cursor() as cursor:
+            cursor.execute(f"BEGIN; LOCK fastpath_rows.{bank.tables[1]} IN SHARE MODE")
+            eventually("a round waits", lambda: self.sql("SELECT 1 FROM pg_locks WHERE NOT granted"))
+            suspend(first.process.pid)
+        second.start()
+        bank.go_on(1)
+        first.signal(signal.SIGCONT)
+        second.kill()
+        bank.go_on()
+        bank.check()
+        self.assertEqual(first.count("sql_copy_begins") + second.count("sql_copy_begins"), 2, "no table was copied twice")
+
+    def test_splits_and_a_killed_node(self):
+        node = self.own_node()
+        bank, daemon = self.begin("split")
+        node.fastpath("--timeout", str(pair.PATIENCE_S), "cluster", "split", "--all")
+        bank.go_on()
+        daemon.kill()
+        node.fastpath("--timeout", str(pair.PATIENCE_S), "cluster", "split", "--all")
+        daemon.start()
+        node.kill()
+        node.start()
+        bank.go_on()
+        bank.check()
+        self.assertEqual(daemon.count("sql_copy_begins"), 2, "no table was copied twice")
+
+    def test_an_outage_longer_than_the_journal(self):
+        config = self.data / "small.toml"
+        config.write_text("[stream]\nlimit_bytes = 1048576\n", encoding="utf-8")
+        node = self.own_node(f"--config={config}")
+        self.create("trimmed", items=[{"id": "deleted"}, {"id": "kept"}])
+        self.create("beside", items=[{"id": "a"}])
+        daemon = self.daemon("trimmed", "beside")
+        self.assert_equal("trimmed", "beside")
+        daemon.kill()
+        node.fastpath("item", "delete", "trimmed", "--key", "deleted")
+        self.put("trimmed", bulk(400, 10_000))
+
+        def stored():
+            return int(next(line for line in node.ask("/metrics")[1].splitlines() if line.startswith("fastpath_stream_bytes")).split()[1])
+        eventually("the journal is trimmed", lambda: 0 < stored() < 1_500_000)
+        daemon.start()
+        self.assert_equal("trimmed", "beside")
+        self.assertTrue(daemon.said("sql_copy_begins_again table=trimmed"))
+        self.assertFalse(daemon.said("sql_copy_begins_again table=beside"))
+
+    def test_a_long_catching_up_commits_pieces_that_no_report_sees(self):
+        self.create("behind")
+        self.create("near", items=[{"id": "a"}])
+        daemon = self.daemon("behind", "near")
+        self.wait("behind", "near")
+        daemon.kill()
+        self.put("behind", bulk(120, 100_000))
+        self.put("near", [{"id": "b"}])
+        self.sql("CREATE FUNCTION slow() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(1.6); RETURN NULL; END'",
+                 "CREATE TRIGGER slow AFTER INSERT ON fastpath_rows.behind EXECUTE FUNCTION public.slow()")
+        daemon.start()
+        self.await_state("behind", "catching_up")
+        daemon.kill()
+        self.assertIn(self.sql("SELECT count(*) FROM fastpath_rows.behind")[0][0], range(1, 120))
+        self.assertEqual(self.refusal("SELECT count(*) FROM fastpath_sql.behind").pgcode, stores.INCOMPLETE)
+        self.assertEqual(self.sql("SELECT count(*) FROM fastpath_sql.near"), [(2,)])
+        self.sql("DROP TRIGGER slow ON fastpath_rows.behind")
+        daemon.start()
+        self.assert_equal("behind", "near")
+        self.assertFalse(daemon.said("begins_again"))
+
+    def test_a_table_that_is_restored_or_made_again(self):
+        self.create("remade", items=[{"id": "saved"}])
+        self.create("other", items=[{"id": "a"}])
+        daemon = self.daemon("remade", "other")
+        self.node.fastpath("backup", "create", self.data / "backups", "--table", "remade")
+        self.put("remade", [{"id": "later"}])
+        self.assert_equal("remade", "other")
+        with contextlib.closing(self.connect()) as report, report.cursor() as cursor:
+            cursor.execute("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT FROM fastpath_sql.other")
+            self.node.fastpath("table", "delete", "remade")
+            self.await_state("remade", "missing")
+            self.assertIn("incomplete (missing)", str(self.refusal("TABLE fastpath_sql.remade")))
+            self.assertIn("remade is not current", str(self.refusal("CALL fastpath_sql.wait('0.1 s')")))
+            self.put("other", [{"id": "b"}])
+            eventually("the other table goes on", lambda: len(self.rows("other")) == 2)
+            self.node.fastpath("backup", "restore", self.data / "backups")
+            self.assert_equal("remade")
+            cursor.execute("SELECT pk FROM fastpath_sql.remade ORDER BY 1")
+            self.assertEqual(cursor.fetchall(), [("later",), ("saved",)], "an older snapshot keeps its moment")
+        daemon.kill()
+        self.node.fastpath("table", "delete", "remade")
+        self.create("remade", "--partition-key=n:N", "--sort-key=s:S", items=[{"n": 1, "s": "new"}])
+        daemon.start()
+        self.assert_equal("remade", "other")
+
+    def test_older_disks_that_lack_a_split(self):
+        node = self.own_node()
+        self.create("older", items=bulk(20))
+        daemon = self.daemon("older")
+        self.assert_equal("older")
+        node.end()
+        shutil.copytree(node.data, self.data / "yesterday")
+        node.start()
+        node.fastpath("--timeout", str(pair.PATIENCE_S), "cluster", "split", "--all")
+        self.put("older", ({"id": f"lost-{number}"} for number in range(20)))
+        self.assert_equal("older")
+        node.kill()
+        shutil.rmtree(node.data)
+        (self.data / "yesterday").rename(node.data)
+        node.start()
+        self.put("older", ({"id": f"new-{number}"} for number in range(60)))
+        self.assert_equal("older")
+        self.assertTrue(daemon.said("sql_copy_begins_again"))
+
+    def test_another_cluster_needs_consent(self):
+        node = self.own_node()
+        self.create("owned", items=[{"id": "production"}])
+        daemon = self.daemon("owned")
+        self.assert_equal("owned")
+        staging = self.new_node("staging", self.addCleanup)
+        self.create("owned", items=[{"id": "staging"}], node=staging)
+        intruder = self.daemon("owned", name="staging", node=staging)
+        eventually("it refuses", lambda: intruder.said("are from the cluster"))
+        for command in (["check"], ["status"], ["verify", "--repair"], ["backfill", "--sql", "owned"]):
+            done = intruder.run(*command)
+            self.assertEqual((done.returncode, "are from the cluster" in done.stdout + done.stderr), (1, True), command)
+        self.assertEqual(self.page(intruder, "/healthz")[0], 503)
+        intruder.kill()
+        self.configure(intruder, [], node=staging)
+        self.assertIn("are from the cluster", intruder.run("drop", "--sql", "owned").stderr)
+        self.assert_equal("owned")
+        self.assertNotIn("sql_copy", staging.fastpath("--json", "table", "describe", "owned"))
+
+        node.end()
+        lost = node.data.rename(self.data / "lost")
+        subprocess.run([pair.BIN / "fastpathd", "recover", "--from", lost, "--data", node.data], check=True, capture_output=True)
+        node.start()
+        self.put("owned", [{"id": "recovered"}])
+        eventually("the status tells why", lambda: "--adopt" in str(self.sql("SELECT error FROM fastpath_sql.status")))
+        daemon.do("backfill", "--sql", "owned", "--adopt")
+        self.assert_equal("owned")
+
+    def test_postgresql_fails_over_and_loses_commits(self):
+        primary = self.server = pair.Postgres(self.data / "primary", free_ports(1), self.postgres)
+        self.addCleanup(primary.kill)
+        primary.run("SELECT pg_promote()")
+        standby = pair.Postgres(self.data / "standby", free_ports(1), primary)
+        self.addCleanup(standby.kill)
+        bank, daemon = self.begin("failed", ports=[primary.port, standby.port])
+        self.server = standby
+        bank.go_on(1)  # Reports and waits work on a standby.
+        self.server = primary
+        standby.stop()
+        bank.go_on()
+        primary.kill()
+        self.server = standby
+        standby.start()
+        standby.run("SELECT pg_promote()")
+        bank.go_on()
+        bank.check()
+        self.assertEqual(daemon.count("sql_copy_begins"), 2, "no table was copied twice")
+
+    def test_postgresql_is_restored_from_a_dump(self):
+        bank, daemon = self.begin("dumped")
+        where = ["-h", "127.0.0.1", "-p", str(self.server.port), "-U", "pair", "-d", self.database]
+        dump = subprocess.check_output([pair.PG_BIN / "pg_dump", *where])
+        bank.go_on()
+        bank.stop()
+        self.postgres.run(f"DROP DATABASE {self.database} WITH (FORCE)")
+        where[-1] = "restoring"
+        self.postgres.run("CREATE DATABASE restoring")
+        subprocess.run([pair.PG_BIN / "psql", "-qX", "-v", "ON_ERROR_STOP=1", *where], input=dump, check=True, stdout=subprocess.DEVNULL)
+        self.postgres.run(f"ALTER DATABASE restoring RENAME TO {self.database}")
+        bank.check()
+        self.assertEqual(daemon.count("sql_copy_begins"), 2, "no table was copied twice")
+
+
+if __name__ == "__main__":
+    unittest.main(warnings="ignore")
