@@ -53,6 +53,7 @@ class Everything(unittest.TestCase):
             self.run_without_faults()
             if RELEASE:
                 self.upgrade()
+            self.world.copy_to_sql(*ARCHIVED)  # The last release has no such copies.
             self.run_faults()
             self.judge_end()
             self.judge_restores()
@@ -93,7 +94,8 @@ class Everything(unittest.TestCase):
         """Waits until the writes that are acknowledged now are everywhere, and returns their number for each workload."""
         arrived = {each: each.acknowledged() for each in self.workloads}
         until_empty("all copies are right", lambda: [
-            f"{place}: {wrong}" for each, first in arrived.items() for place, items in each.copies().items()
+            f"{place}: {wrong}" for each, first in arrived.items()
+            for place, items in {**each.copies(), **self.world.sql_copies(each)}.items()
             for wrong in each.wrong(items, first, each.begun())])
         return arrived
 

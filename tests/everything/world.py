@@ -103,6 +103,7 @@ class World:
                     f"archive_interval_ms = 2000\n[log]\nsegment_bytes = {1 << 20}\n{s3_settings}")
         self.regions = stack.enter_context(Regions(programs, data, round_trip_ms=20, nodes=3, secure=True, settings=settings))
         self.east, self.west = self.regions
+        self.in_sql = ()  # The tables of east that have a copy in PostgreSQL.
         self.crashed = set()  # The regions in which the test has crashed a node.
         for region in self.regions:
             region.endpoint = ",".join(node.address("client") for node in region.nodes)
@@ -125,6 +126,23 @@ class World:
         """In the form of Sdk.items."""
         rows = (line.split("|") for line in self.postgres.run(f"SELECT id, step FROM {table}").splitlines())
         return {key: {"step": int(step)} if step else {} for key, step in rows}
+
+    def copy_to_sql(self, *tables):
+        with open(self.pair.config, "a", encoding="utf-8") as config:
+            config.write(f"[sql]\ntables = {json.dumps(tables)}\n")
+        self.in_sql = tables
+
+    def sql_copies(self, workload):
+        """As Workload.copies. A view that fails has no items."""
+        if workload.table not in self.in_sql or (workload.region is not self.east and workload.table != "posts"):
+            return {}
+        try:
+            lines = self.postgres.run(f"SELECT item FROM fastpath_sql.{workload.table}").splitlines()
+        except AssertionError:
+            lines = []
+        items = {item.pop("id"): item for item in map(json.loads, lines)}
+        assert sum(item.get("balance", 0) for item in items.values()) == 0, f"SQL shows a torn transaction: {items}"
+        return {"the SQL copy": items}
 
     def backup(self, region, command, *arguments):
         """Runs a command in the region, on east's archives."""

@@ -97,6 +97,18 @@ TEST_F(JournalSite, PastTheNodesLimitItIsTrimmedAndRefusesNoWrite) {
   EXPECT_EQ(Journal(1, 40).read_stream().records_size(), 10);
 }
 
+// Without an archive or a region, nobody would seem to need the records.
+TEST_F(JournalSite, ASqlCopyKeepsItsRecordsUpToTheNodesLimit) {
+  Scenario scenario = Unflushed(1);
+  scenario.stream_bytes = 20'000;
+  Start(scenario);
+  journaled_ = Must(simulation().Change(kTable, "sql_copy: true")).table();
+  for (int i = 0; i < 14; ++i) Write("a", std::string(1000, 'x'));
+  RunFor(3 * kSecond);
+  EXPECT_EQ(Journal(1).read_stream().records_size(), 14);
+  EXPECT_FALSE(simulation().Change(kTable, "sql_copy: false").reply.table().has_journal());
+}
+
 using JournalUpgrade = CheckedTest;
 
 // With five nodes, groups reach the new version at different times.

@@ -167,7 +167,9 @@ TEST_F(Journal, TheBoundStaysBelowTheOldestLockOfItsTable) {
   other.set_space(kSpace + 1);
   ASSERT_EQ(b_.Run(New().Prepare({other})).state(), command::PENDING);
   EXPECT_EQ(Page(b_).bound(), locked - 1);
+  EXPECT_TRUE(Page(b_).locked());
   b_.Run(transaction.Resolve(true, locked));
+  EXPECT_FALSE(Page(b_).locked());
   EXPECT_THAT(Times(b_), ElementsAre(locked));
   EXPECT_EQ(Page(b_).bound(), b_.log.stamp);
 }
