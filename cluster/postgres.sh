@@ -115,7 +115,8 @@ make_example() {
 toml_for_sed() { toml_text "$1" | sed 's/[&|\\]/\\&/g'; }
 
 # make_pair_toml DATA [PG_DATA PG_PORT SLOT]: writes the example's mapping file, with this cluster's addresses, if
-# there is none. The further arguments are for a PostgreSQL that several pairs share.
+# there is none. The further arguments are for a PostgreSQL that several pairs share. Benchmarks of mappings leave
+# the SQL copy out, by FASTPATH_SAMPLE_SALES=no.
 make_pair_toml() {
   local list
   [[ ! -e $1/pair.toml ]] || return 0
@@ -123,7 +124,19 @@ make_pair_toml() {
   sed -e "s|@PG_PORT@|${3:-$(pg_port)}|; s|@HTTP_PORT@|$(pair_port)|; s|@ENDPOINTS@|\"${list//,/\", \"}\"|" \
     -e "s|@DATA@|$(toml_for_sed "${2:-$1}")|" "$pair_template" >"$1/pair.toml.new"
   (($# == 1)) || sed -i "s|^\\[postgres]$|&\\nslot = \"$4\"\\npublication = \"$4\"|" "$1/pair.toml.new"
+  # A database takes the tables of only one cluster.
+  (($# == 1)) && [[ ${FASTPATH_SAMPLE_SALES:-yes} == yes ]] || sed -i '/^# Programs write this table/,/^$/d' "$1/pair.toml.new"
   mv "$1/pair.toml.new" "$1/pair.toml"
+}
+
+has_sample_sales() { grep -qx 'tables = \["sales"]' "$1/pair.toml"; }
+
+# make_sample_sales DATA BIN: creates the table that the sample copies to PostgreSQL, if it is missing.
+make_sample_sales() {
+  local fastpath=("$2/fastpath" --endpoints "$(endpoints)")
+  if has_sample_sales "$1" && ! "${fastpath[@]}" table describe sales >/dev/null 2>&1; then
+    "${fastpath[@]}" table create sales --partition-key id:S >/dev/null || say 'the sample has no table sales'
+  fi
 }
 
 # give_pair_tls DATA: names the authority in the mapping file, which may be older than the cluster's TLS.
@@ -142,10 +155,11 @@ fresh_tables() {
     END { end() }' "$1/pair.toml"
 }
 
-# pair_serves DATA BIN: whether Fastpath has all rows, and no fresh read fails for a reason that passes by itself.
+# pair_serves DATA BIN: whether both stores are current, and no fresh read fails for a reason that passes by itself.
 pair_serves() {
   local table said
   "$2/fastpath-pair" wait --config "$1/pair.toml" --timeout 2 >/dev/null 2>&1 || return 1
+  ! has_sample_sales "$1" || query_postgres "$1" "$pg_database" -c "CALL fastpath_sql.wait('2 s')" 2>/dev/null || return 1
   for table in $(fresh_tables "$1"); do
     said=$("$2/fastpath" --endpoints "$(endpoints)" item scan "$table" --fresh --limit 1 --count 2>&1) || true
     [[ $said != *'is not fresh'* || $said == *'(set_aside)'* ]] || return 1
@@ -173,6 +187,7 @@ start_pair() {
   local data=$1 deadline=$((SECONDS + 60))
   make_pair_toml "$data"
   give_pair_tls "$data"
+  make_sample_sales "$data" "$2"
   if ! pair_pid "$data" >/dev/null; then
     port_in_use "$(pair_port)" && die "port $(pair_port) is taken by another program; try --base-port"
     setsid "$2/fastpath-pair" run --config "$data/pair.toml" \

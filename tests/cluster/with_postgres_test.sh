@@ -48,6 +48,7 @@ awk '/^```sh$/ { inside = 1; next } /^```$/ { inside = 0 } inside' "$root/README
 shown=$(cd "$root" && FASTPATH_DATA=$data FASTPATH_ENDPOINTS=127.0.0.1:$port bash -euo pipefail "$work/readme.sh")
 [[ $shown == *'"colour": "red"'* ]] || fail "the README's item is not served: $shown"
 grep -qx 7 <<<"$shown" || fail "the README's update is not served: $shown"
+grep -qx 'Desk lamp|79.00' <<<"$shown" || fail "the README's sale is not in its join: $shown"
 [[ -z $(running) ]] || fail "still running: $(running)"
 
 step 'a start after down goes on where it was'
