@@ -4,10 +4,11 @@
 
 if [[ -z $bin ]]; then
   install_packages build postgres bench >&2
-  build release fastpathd fastpath fastpath-pair fastpath-bench-pairing >&2
+  build release fastpathd fastpath fastpath-pair fastpath-bench fastpath-bench-pairing >&2
   bin=$root/.build/release/bin
 fi
 base_port=7860
+export FASTPATH_SAMPLE_SALES=no
 [[ ! -e $data ]] || die "$data is already there; name another"
 results=$(mktemp -d)
 trap '"$root/cluster/down" --data "$data" --wipe >&2; rm -r "$results"' EXIT
