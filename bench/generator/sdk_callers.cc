@@ -77,7 +77,7 @@ std::optional<std::string> WholeBody(const std::string& answer) {
   return body;
 }
 
-// Follows "Errors and retries" in node/gateway/README.md.
+// Follows client/RETRIES.md "With an SDK".
 Ending EndingOfAnswer(const std::string& answer) {
   const auto status = [&](const char* code) {
     return absl::StartsWith(answer, absl::StrCat("HTTP/1.1 ", code));

@@ -22,8 +22,8 @@ fastpath_test(fault_debug debug_test.cc TIMEOUT 300)
 fastpath_test(fault_pages pages_test.cc TIMEOUT 300)
 fastpath_test(fault_bad_input bad_input_test.cc TIMEOUT 300)
 
-fastpath_readme_example(cluster/WALKTHROUGH.md "## From C++" walkthrough_example.h)
-fastpath_readme_example(client/README.md "### A shop in one table" single_table_example.h)
+fastpath_readme_example(client/TRANSACTIONS.md "## In C++" transaction_example.h)
+fastpath_readme_example(client/INDEXES.md "## In C++" single_table_example.h)
 fastpath_readme_example(client/STREAMS.md "## Subscriptions" subscription_example.h)
 
 fastpath_test(fault_transact_client transact_client_test.cc TIMEOUT 300)

@@ -1,4 +1,4 @@
-// Secondary indexes of real nodes: the command line, and the example of the client's README.
+// Secondary indexes of real nodes: the command line, and the example of the manual.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "client/items.h"
-#include "single_table_example.h"  // The lines of client/README.md.
+#include "single_table_example.h"  // The lines of client/INDEXES.md.
 #include "tests/fault/cluster.h"
 
 namespace fastpath::fault {

@@ -1,4 +1,4 @@
-// Transactions of real nodes: the walk-through's example works, sums hold while leaders
+// Transactions of real nodes: the manual's example works, sums hold while leaders
 // are killed, and the command line tells what became of each item.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -16,7 +16,7 @@
 #include "absl/strings/str_cat.h"
 #include "tests/fault/cluster.h"
 #include "tests/support/effort.h"
-#include "walkthrough_example.h"  // The build copies it from cluster/WALKTHROUGH.md.
+#include "transaction_example.h"  // The build copies it from client/TRANSACTIONS.md.
 
 namespace fastpath::fault {
 namespace {
@@ -50,7 +50,7 @@ class TransactionsTest : public ::testing::Test {
   std::unique_ptr<client::Client> client_;
 };
 
-TEST_F(TransactionsTest, TheWalkthroughsExampleSellsOnceAndNeverTooMuch) {
+TEST_F(TransactionsTest, TheManualsExampleSellsOnceAndNeverTooMuch) {
   ASSERT_TRUE(client_->Put("products", client::MakeItem({{"id", "p1"}, {"stock", 5}})).Wait().ok());
   EXPECT_TRUE(Sell(*client_, "p1", 2, "o1"));
   EXPECT_TRUE(Sell(*client_, "p1", 2, "o1"));  // The same order.

@@ -1,4 +1,4 @@
-"""Runs the blocks of the guide for SDK users against `fastpathd dev`: guide_test.py FOLDER
+"""Runs the blocks of the guide for SDK users, and of the pages that continue it, against `fastpathd dev`: guide_test.py FOLDER
 
 FOLDER keeps the packages of npm. FASTPATH_BIN names the folder of the built programs.
 """
@@ -22,10 +22,17 @@ BIN = pathlib.Path(os.environ["FASTPATH_BIN"]).resolve()
 PACKAGES = pathlib.Path(sys.argv.pop(1)).resolve()
 ENDS_WITH_US = ("setpriv", "--pdeathsig=KILL")
 KEYS = [f"k{n}" for n in range(20)]
+TOPICS = ("TRANSACTIONS", "INDEXES", "EXPIRY", "RETRIES")
 
 
-def blocks(language: str, page: str = "GUIDE.md") -> list[str]:
-    return re.findall(f"```{language}\n(.*?)```", (ROOT / "node/gateway" / page).read_text(encoding="utf-8"), re.S)
+def blocks(language: str, page: str = "node/gateway/GUIDE.md") -> list[str]:
+    return re.findall(f"```{language}\n(.*?)```", (ROOT / page).read_text(encoding="utf-8"), re.S)
+
+
+def program_in(language: str, *helpers: str) -> str:
+    """The guide's last block reads the stream, so the topics' blocks come before it."""
+    *before, last = blocks(language)
+    return "\n".join([*before, *(blocks(language, f"client/{topic}.md")[0] for topic in TOPICS), *helpers, last])
 
 
 def by_key(lines: list[str]) -> dict[str, list[str]]:
@@ -65,14 +72,14 @@ class Guide(unittest.TestCase):
 
     def check(self, source: str, *command: str) -> None:
         promised = re.findall(r"(?:print|console\.log)\(.* (?:#|//) (.*)", source)
-        self.assertEqual(promised, ["refused 99", "5", "4", "order-1"])
+        self.assertEqual(promised, ["refused 99", "5", "4", "order-2", "apple"])
         program = self.enterContext(subprocess.Popen([*ENDS_WITH_US, *command], env=self.variables, stdout=subprocess.PIPE, text=True))
         self.addCleanup(program.kill)
         assert program.stdout
-        lines = [program.stdout.readline().strip() for _ in range(len(promised) + 5)]
+        lines = [program.stdout.readline().strip() for _ in range(len(promised) + 6)]
         self.assertEqual(lines[:len(promised)], promised)
         self.assertEqual(by_key(lines[len(promised):]),
-                         {"apple": ["INSERT", "MODIFY", "MODIFY"], "cart": ["INSERT"], "order-1": ["INSERT"]})
+                         {"apple": ["INSERT", "MODIFY", "MODIFY"], "cart": ["INSERT"], "order-1": ["INSERT"], "order-2": ["INSERT"]})
 
         self.assertEqual(json.loads(self.fastpath("--json", "table", "describe", "shop"))["ttl_attribute"], "expires")
         expires = json.loads(self.fastpath("item", "get", "shop", "--key", '"cart"'))["expires"]
@@ -86,14 +93,13 @@ class Guide(unittest.TestCase):
         self.assertEqual(program.wait(), 0)
 
     def test_python(self) -> None:
-        *before, last = blocks("python")
-        source = "\n".join([*before, blocks("python", "streams/README.md")[0], last])
+        source = program_in("python", blocks("python", "node/gateway/streams/README.md")[0])
         self.variables["PYTHONPATH"] = str(ROOT / "client/drivers/python")
         self.check(source, sys.executable, "-u", "-c", source)
 
     def test_typescript(self) -> None:
         npm.install(HERE / "javascript", PACKAGES)
-        source = "\n".join(blocks("ts"))
+        source = program_in("ts")
         (PACKAGES / "shop.mts").write_text(source, encoding="utf-8")
         subprocess.run(["node_modules/.bin/tsc", "--strict", "--skipLibCheck", "--module", "node16", "--target", "es2022",
                         "--lib", "es2022", "shop.mts"], cwd=PACKAGES, check=True)

@@ -175,7 +175,7 @@ GENERATED = {"partition/command.pb.h": ("partition/api.pb.h",),
              "node/peers/peer.pb.h": ("partition/api.pb.h", "partition/command.pb.h"),
              "fastpath/client.h": ("client/client.h", "client/pages.h", "client/task.h"),
              "fastpath/repository.h": ("client/pages.h", "client/hybrid/repository/repository.h"),
-             "walkthrough_example.h": ("client/client.h",),
+             "transaction_example.h": ("fastpath/client.h",),
              "subscription_example.h": ("client/streams/subscription.h",),
              "single_table_example.h": ("fastpath/client.h",)}
 

@@ -8,6 +8,8 @@ fastpath_readme_example(client/README.md "### Saving and loading" saving_example
 fastpath_readme_example(client/README.md "## Items without a struct" item_example.h)
 fastpath_readme_example(client/README.md "## Conditions and failures" selling_example.h)
 fastpath_readme_example(client/README.md "## Queries and scans" listing_example.h)
+fastpath_readme_example(client/EXPIRY.md "## In C++" expiry_example.h)
+fastpath_readme_example(client/RETRIES.md "## In C++" deadline_example.h)
 target_include_directories(client_value_tests PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/readme)
 target_sources(client_value_tests PRIVATE on_node_test.cc)
 foreach(name on_node tour)

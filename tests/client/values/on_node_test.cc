@@ -1,5 +1,5 @@
-// Typed calls, EnsureTable, Items and the examples of client/README.md. on_node_test.sh starts a
-// real node for them.
+// Typed calls, EnsureTable, Items and the examples of the manual. on_node_test.sh starts a real
+// node for them.
 #include <fastpath/client.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -69,6 +69,17 @@ TEST_F(OnNode, TheManualsExamplesWork) {
 #include "listing_example.h"
   EXPECT_EQ(::testing::internal::GetCapturedStdout(),
             "{\"id\":\"a1\",\"rating\":4.5,\"stock\":2}\na1\n");
+  ::testing::internal::CaptureStdout();
+#include "deadline_example.h"
+  EXPECT_EQ(::testing::internal::GetCapturedStdout(), "ok\nrefused DEADLINE\n");
+}
+
+TEST_F(OnNode, TheManualsCartExpires) {
+#include "expiry_example.h"
+  const Key cart("carts", "ana");
+  EXPECT_TRUE(client.Get(cart).Wait().value().item);
+  client.Update(cart, Update().Set("expires", expires - std::chrono::hours(2))).Wait().value();
+  EXPECT_FALSE(client.Get(cart).Wait().value().item);
 }
 
 Task<double> WeightOf(Client& client, Key key) {
