@@ -1,4 +1,4 @@
-"""The measured parts of events, and the aims that judge them. bench/DESIGN.md defines the figures."""
+"""The measured parts of events, and the aims that judge them. bench/YEAR.md defines the figures."""
 
 import math
 import statistics

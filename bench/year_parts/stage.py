@@ -61,7 +61,7 @@ class Stage:
                 time.sleep(self.fault_s - 0.5)
                 with contextlib.suppress(AssertionError):
                     eventually("an alert names the fault", lambda: phase.is_named(self.alerts))
-            with self.phase(f"{name}: its end", repair):
+            with self.phase(f"{name}: recovery", repair):
                 lasting.close()
                 yield
 

@@ -9,7 +9,7 @@ from reports.index_tables import header, row
 from .alerts import Alert
 from .phases import QUIET, Phase, usual_p99_ms
 
-COLUMNS = ("seconds", "failed calls", "p99, ms", "p99 / usual", "bad seconds", "usual after, s")
+COLUMNS = ("seconds", "failed calls", "p99, ms", "p99 / usual", "bad seconds", "seconds until normal")
 
 
 def _counts(failures: Counter[str]) -> str:
@@ -38,15 +38,16 @@ class Year:
     def cells(self, phase: Phase) -> list[str]:
         p99_ms = phase.mix.tally().percentile_ms(99)
         return [str(len(phase.mix.seconds)), _counts(phase.failures()), _figure(p99_ms, 0), _figure(p99_ms / self.usual_ms, 1),
-                str(len(phase.bad_seconds(self.usual_ms))), _figure(phase.usual_after_s(self.usual_ms), 0, "not yet")]
+                str(len(phase.bad_seconds(self.usual_ms))), _figure(phase.usual_after_s(self.usual_ms), 0, "not during it")]
 
 
 def events_table(year: Year, alerts: Sequence[Alert]) -> Iterator[str]:
     native_ms = usual_p99_ms([phase.native for phase in year.quiet])
     yield f"{year.usual()} The C++ caller's usual p99 is {native_ms:.1f} ms.\n"
-    yield header("event", *COLUMNS, "C++: p99 / usual", "seconds with SQL", "first alert", "missed")
+    yield header("event", *COLUMNS, "C++: p99 / usual", "seconds with refused fresh reads", "first alert", "missed")
     for name, phase in year.events.items():
-        raised = [f"{alert.name}, {alert.began - phase.began:.0f} + {alert.wait_s:.0f} s" for alert in phase.raised(alerts)]
+        raised = [f"{alert.name}: pending after {alert.began - phase.began:.0f} s, fires {alert.wait_s:.0f} s later"
+                  for alert in phase.raised(alerts)]
         yield row(name if phase.share_of_peak is None else f"{name}, serving {phase.share_of_peak:.2f} of the peak", *year.cells(phase),
                   _figure(phase.native.percentile_ms(99) / native_ms, 1), str(phase.by_sql_s()), raised[0] if raised else "none",
                   ", ".join([*phase.broken_rules(alerts), *phase.missed_aims(year.usual_ms)]))

@@ -78,7 +78,7 @@ def rush(world: World) -> None:
     with stage.phase("rush", Aim(), pause=False) as phase:
         done, began = stage.callers.set_rate(RUSH_FACTOR * stage.rate), time.monotonic()
         time.sleep(stage.fault_s / 2)
-    with stage.phase("rush: its end", Aim(over_s=2)):
+    with stage.phase("rush: recovery", Aim(over_s=2)):
         phase.share_of_peak = (stage.callers.set_rate(stage.rate) - done) / (time.monotonic() - began) / possible
         time.sleep(stage.fault_s)
 
