@@ -55,6 +55,7 @@ function(fastpath_package_pages component package)
           COMPONENT ${component})
 endfunction()
 fastpath_package_pages(cli fastpath README.md)
+install(CODE "fastpath_install_one_page([[${CMAKE_SOURCE_DIR}]] [[${CMAKE_INSTALL_DATADIR}/doc/fastpath]] MANUAL.md)" COMPONENT cli)
 fastpath_package_pages(server fastpath-server node/README.md cluster/RUNBOOK.md cluster/DEPLOYING.md
                        cluster/OPERATING.md cluster/SECURITY.md cluster/KEYS.md cluster/BACKUP.md
                        cluster/BUDGETS.md cluster/RECOVERY.md cluster/ENCRYPTION.md cluster/S3.md

@@ -39,6 +39,9 @@ for package in 'librocksdb[0-9]*' 'libgnutls*' libjemalloc2 libpq5 libasio-dev l
 done
 for licence in Apache-2.0 GPL-2 LGPL-3; do cmp "$notices/common-licenses/$licence" "/usr/share/common-licenses/$licence"; done
 
+step 'the manual in one file'
+grep -qx '. Retries and timeouts' "$top/share/doc/fastpath/MANUAL.md" || fail 'the archive lacks it'
+
 step 'a node serves'
 port=$(free_ports)
 expect_said 'Fastpath serves' "$root/cluster/up" --nodes 1 --groups 1 --data "$data" --base-port "$port" --bin "$work/links"

@@ -47,6 +47,20 @@ class Pages(unittest.TestCase):
             for copy in (installed.text(f"{names[0]}.md"), installed.text(f"manual/{source}")):
                 self.assertEqual(links_to_pages(copy), links_to_pages(original))
                 self.assertEqual(links.FENCE.findall(copy), links.FENCE.findall(original))
+            if component == "cli":
+                self.check_one_page(installed.text("MANUAL.md"))
+
+    def check_one_page(self, whole):
+        """It has the users' pages in the order of README's index, each once, and no page of internals."""
+        def title(page):
+            return (ROOT / page).read_text(encoding="utf-8").partition("\n")[0]
+
+        titles = re.findall(r"(?m)^# .*", links.FENCE.sub("", whole))
+        wanted = [*map(title, ("README.md", "cluster/INSTALLING.md", "client/RETRIES.md", "node/gateway/README.md", "bench/README.md"))]
+        self.assertEqual([each for each in titles if each in wanted], wanted)
+        self.assertNotIn(title("raft/DESIGN.md"), titles)
+        for example in links.FENCE.findall((ROOT / "client/README.md").read_text(encoding="utf-8")):
+            self.assertIn(example, whole)
 
     def check_units(self, stage):
         for unit in stage.glob("usr/lib/systemd/system/*.service"):
