@@ -1,4 +1,4 @@
-# Runs the long tests every night, in parts side by side, and the short run on the other supported systems.
+# Runs the long tests every night, in parts side by side, the sanitizers and fuzzers, and the short run on the other supported systems.
 # It also follows README as a user with sudo, and compiles the image.
 name: nightly
 on:
@@ -18,6 +18,18 @@ jobs:
     with:
       name: long-${{ matrix.part }}
       command: tests/run --long --strict --part ${{ matrix.part }}/${{ strategy.job-total }}
+      runner: ubuntu-24.04
+      minutes: 300
+
+  sanitizers:
+    strategy:
+      fail-fast: false
+      matrix:
+        kind: [asan, tsan, fuzz]
+    uses: ./.github/workflows/suites.yml
+    with:
+      name: ${{ matrix.kind }}
+      command: tests/run --${{ matrix.kind }}
       runner: ubuntu-24.04
       minutes: 300
 

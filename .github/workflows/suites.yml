@@ -61,6 +61,9 @@ jobs:
           name: logs-${{ inputs.name }}-${{ runner.arch }}-${{ github.run_attempt }}  # A name can be used only once.
           path: |
             .build/*.log
-            .build/release/*results
+            .build/*/*results
+            .build/*/reports
+            .build/fuzz/findings
+            .build/fuzz/log
           include-hidden-files: true
           retention-days: 14
