@@ -12,11 +12,22 @@ set(through_driver ${in_bundles} tables frame partiql streams backups budgets ab
 set(driver_api ${PROJECT_SOURCE_DIR}/tests/client/drivers/python/api.py)
 gateway_suite(driver_python_api ${driver_api} test_get_item test_resource test_batch_write_item test_transact_write_items)
 
+# A long run repeats these suites, and the one in JavaScript, with the two groups of a new cluster instead of 16.
+set(in_default_layout ${in_bundles} tables partiql streams faults)
+function(default_layout_suite name)
+  gateway_suite(gateway_default_layout_${name} ${ARGN})
+  set_tests_properties(gateway_default_layout_${name} PROPERTIES TIMEOUT 900 SKIP_RETURN_CODE 77)
+  set_property(TEST gateway_default_layout_${name} APPEND PROPERTY ENVIRONMENT FASTPATH_DEFAULT_LAYOUT=1)
+endfunction()
+
 # gateway_python(NAME files...): test_FILE.py of each, in one process.
 function(gateway_python name)
   list(TRANSFORM ARGN PREPEND test_)
   gateway_suite(gateway_python_${name} ${CMAKE_CURRENT_SOURCE_DIR}/python/harness.py ${ARGN})
   set_property(GLOBAL APPEND PROPERTY FASTPATH_GATEWAY_TESTS ${ARGN})
+  if(name IN_LIST in_default_layout)
+    default_layout_suite(${name} ${CMAKE_CURRENT_SOURCE_DIR}/python/harness.py ${ARGN})
+  endif()
   if(name IN_LIST through_driver)
     gateway_suite(driver_python_api_${name} ${driver_api} --long ${ARGN})
     set_tests_properties(driver_python_api_${name} PROPERTIES TIMEOUT 900 SKIP_RETURN_CODE 77)
@@ -53,6 +64,7 @@ gateway_suite(gateway_python_replicas ${CMAKE_CURRENT_SOURCE_DIR}/python/test_re
 set_property(GLOBAL APPEND PROPERTY FASTPATH_GATEWAY_TESTS test_replicas)
 gateway_suite(gateway_javascript ${CMAKE_CURRENT_SOURCE_DIR}/javascript/run.py
               ${CMAKE_CURRENT_BINARY_DIR}/javascript)
+default_layout_suite(javascript ${CMAKE_CURRENT_SOURCE_DIR}/javascript/run.py ${CMAKE_CURRENT_BINARY_DIR}/javascript)
 gateway_suite(gateway_guide ${CMAKE_CURRENT_SOURCE_DIR}/guide_test.py ${CMAKE_CURRENT_BINARY_DIR}/javascript)
 file(GLOB releases CONFIGURE_DEPENDS RELATIVE ${PROJECT_SOURCE_DIR}/tests/release ${PROJECT_SOURCE_DIR}/tests/release/*/peers.txt)
 list(TRANSFORM releases REPLACE "/.*" "")
@@ -67,7 +79,7 @@ set_tests_properties(gateway_python_s3 gateway_python_memory PROPERTIES TIMEOUT 
 fastpath_cluster_suite(gateway_python_backups gateway_python_faults gateway_python_recovery gateway_python_replicas
                        gateway_python_s3 gateway_javascript)
 fastpath_heavy_suite(gateway_python_memory)
-fastpath_needs(gateway_javascript gateway_guide PACKAGES javascript)
+fastpath_needs(gateway_javascript gateway_default_layout_javascript gateway_guide PACKAGES javascript)
 fastpath_needs(gateway_python_s3 gateway_python_memory PACKAGES seaweedfs)
 fastpath_needs(gateway_python_terraform PACKAGES tofu javascript haproxy)
 fastpath_needs(gateway_python_frame driver_python_api_frame PACKAGES zsh)

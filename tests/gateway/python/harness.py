@@ -32,7 +32,7 @@ from botocore.credentials import Credentials
 from botocore.exceptions import ClientError
 
 sys.path.insert(1, str(pathlib.Path(__file__).resolve().parents[2] / "support"))
-import effort  # noqa: E402, F401
+import effort  # noqa: E402
 import node as support  # noqa: E402
 
 ROOT = support.ROOT
@@ -80,11 +80,21 @@ MANY_GROUPS = ("--groups", "16")  # Most transactions, batches and pages then sp
 _cluster = None
 
 
+def _layout():
+    """A long run repeats suites with the groups of a user's new cluster."""
+    if not os.environ.get("FASTPATH_DEFAULT_LAYOUT"):
+        return MANY_GROUPS
+    if not effort.LONG:
+        print(f"skipped: {effort.ONLY_LONG}")
+        sys.exit(77)
+    return ()
+
+
 def cluster(nodes=NODES):
     """The first call starts the cluster and decides its size."""
     global _cluster
     if _cluster is None:
-        _cluster = Cluster(nodes, *MANY_GROUPS)
+        _cluster = Cluster(nodes, *_layout())
     return _cluster
 
 

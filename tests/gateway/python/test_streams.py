@@ -219,9 +219,10 @@ class Streams(GatewayTest):
         self.assertEqual([each["StreamArn"] for each in self.streams.list_streams(TableName=self.name)["Streams"]], [self.arn])
         self.assertEqual(self.streams.list_streams(TableName=self.hash_table)["Streams"], [])
         shards = self.described()["Shards"]
-        first = self.described(Limit=9)
+        half = len(shards) // 2
+        first = self.described(Limit=half)
         rest = self.described(ExclusiveStartShardId=first["LastEvaluatedShardId"])
-        self.assertEqual((first["Shards"], rest["Shards"], rest.get("LastEvaluatedShardId")), (shards[:9], shards[9:], None))
+        self.assertEqual((first["Shards"], rest["Shards"], rest.get("LastEvaluatedShardId")), (shards[:half], shards[half:], None))
 
     def test_mistakes(self):
         self.make()
