@@ -48,7 +48,10 @@ install_from_conda_for() {
         install_from_conda "RHEL 9's glibc and libgcc" glibc-2.34 --no-deps sysroot_linux-64=2.34 libgcc-ng=11 ;;
       toolchain) [[ -z ${FASTPATH_LONG:-} ]] ||
         install_from_conda 'GCC with gRPC' toolchain gxx cmake 'libprotobuf>=7.35' libgrpc 'asio>=1.36' openssl zlib libboost-headers gtest gmock ;;
-      boto3-newest) install_from_conda 'the newest boto3' boto3-newest python boto3 pynamodb opentelemetry-sdk wrapt ;;
+      python-newest)
+        install_from_conda 'the newest boto3' python-newest python boto3 pynamodb opentelemetry-sdk wrapt sentry-sdk aws-xray-sdk vcrpy ;;
+      python-setups) [[ -z ${FASTPATH_LONG:-} ]] ||
+        install_from_conda 'Python 3.10 with Datadog' python-setups python=3.10 boto3 ddtrace=1.17 'moto>=5' gevent eventlet pyinstaller ;;
       moto) [[ -n ${FASTPATH_MOTO:-} ]] || install_from_conda moto moto 'moto>=5.1' flask flask-cors ;;
       tofu) [[ -n ${FASTPATH_TERRAFORM:-} ]] ||
         install_from_conda "OpenTofu with AWS's provider" tofu opentofu=1.11.5 terraform-provider-aws=6.46.0 ;;

@@ -12,7 +12,7 @@ import time
 from collections.abc import Iterator
 
 from ._http import BadAnswer, CutAnswer
-from ._sdk import NETWORK_ERRORS
+from ._sdk import NETWORK_ERRORS, may_wait_for_others
 from ._signing import JSON
 from ._transport import Answer, Connection, Outcome, Request, Transport
 
@@ -27,6 +27,7 @@ PAUSE_S = 60  # No bundles are sent for so long after a server has refused one.
 
 _ANNOUNCEMENT = "fastpath-bundles"
 _LINE = re.compile(rb"([0-9]{1,3}) ([1-9][0-9][0-9]) ([!-~]{1,64}) ([0-9]{1,10}) ")
+_TRACE_PARENT = re.compile(r"^traceparent:[^-]*-([0-9a-fA-F]{32})-", re.M)
 _TRACE_ROOT = re.compile(r"(?:^|;)Root=([0-9a-fA-F-]{1,64})(?:;|$)")
 
 
@@ -67,7 +68,7 @@ class _Caller:
     __slots__ = ("request", "line", "bundle", "outcome", "wake")
 
     def __init__(self, request: Request) -> None:
-        root = _TRACE_ROOT.search(request.trace) if request.trace else None
+        root = request.headers and _TRACE_PARENT.search(request.headers) or request.trace and _TRACE_ROOT.search(request.trace)
         fields = f"{request.operation} {request.invocation or '-'} {request.attempt} {root[1] if root else '-'}"
         self.request = request
         self.line = b"%b %b\n" % (fields.encode(), request.body)
@@ -79,7 +80,7 @@ class _Caller:
 
 class _Bundle:
     def __init__(self, worker: _Caller) -> None:
-        self.credentials = worker.request.credentials
+        self.credentials, self.user_agent = worker.request.credentials, worker.request.user_agent
         self.due = time.monotonic() + GATHER_LIMIT_S
         self.go = threading.Lock()  # Released when the gathering ends.
         self.go.acquire()
@@ -89,13 +90,14 @@ class _Bundle:
         self.size_bytes = 0
         # Only the worker uses the rest.
         self.sent: list[_Caller] = []
-        self.sent_at = 0.0
+        self.waits_since = 0.0
+        self.failed = False
         self.connection: Connection | None = None
         self.lines: Lines | None = None
 
     def has_room(self, caller: _Caller) -> bool:
         return (len(self.waiting) < CALLS_LIMIT and self.size_bytes + len(caller.line) <= BUNDLE_LIMIT_BYTES
-                and self.credentials == caller.request.credentials)
+                and self.credentials == caller.request.credentials and self.user_agent == caller.request.user_agent)
 
 
 class _Lane:
@@ -181,19 +183,21 @@ class _Lane:
         with self._mutex:
             bundle.sent = list(bundle.waiting)
         body = b"".join([caller.line for caller in bundle.sent])
-        bundle.connection.send(self._transport.signer.request(bundle.credentials, "FastpathBundle", body,
+        bundle.connection.send(self._transport.signer.request(bundle.credentials, "FastpathBundle", body, bundle.user_agent,
                                                               content_type="application/x-fastpath-bundle"))
-        bundle.sent_at = time.monotonic()
+        bundle.waits_since = time.monotonic()
 
     def _receive(self, bundle: _Bundle) -> None:
         assert bundle.connection
         connection, timeout_s = bundle.connection, self._transport.sdk.read_timeout_s
         if timeout_s and bundle.lines and not bundle.lines.begun:
             # The lines of its neighbours must not prolong a call's timeout. Rounding saves most changes of the socket's.
-            timeout_s = max(0.001, timeout_s - round(time.monotonic() - bundle.sent_at, 1))
+            timeout_s = max(0.001, timeout_s - round(time.monotonic() - bundle.waits_since, 1))
         data, parser = connection.receive(timeout_s), connection.parser
         if parser.status == 200:
             bundle.lines = bundle.lines or Lines(len(bundle.sent), parser.headers)
+            if bundle.lines.begun:  # A long line holds up those behind it, which is no silence of the server.
+                bundle.waits_since = time.monotonic()
             for number, answer in bundle.lines.feed(data):
                 self._settle(bundle, bundle.sent[number], answer)
             if parser.done and bundle.lines.missing:
@@ -204,20 +208,23 @@ class _Lane:
         elif parser.status:
             answer = connection.receive_rest(timeout_s, data)
             for caller in bundle.sent:
-                self._settle(bundle, caller, None if _refuses_bundle(answer) else answer)
+                self._settle(bundle, caller, None if _refuses_bundle(answer) else answer, shared=True)
 
     def _fail(self, bundle: _Bundle, error: Exception) -> None:
         if bundle.lines and isinstance(error, CutAnswer):
             for number, cut in bundle.lines.cut().items():
-                self._settle(bundle, bundle.sent[number], self._transport.sdk.network_error(cut))
+                self._settle(bundle, bundle.sent[number], self._transport.sdk.network_error(cut), shared=True)
         with self._mutex:
             callers = list(bundle.waiting)
         for caller in callers:
-            self._settle(bundle, caller, self._transport.sdk.network_error(error))
+            self._settle(bundle, caller, self._transport.sdk.network_error(error), shared=True)
 
-    def _settle(self, bundle: _Bundle, caller: _Caller, outcome: Outcome | None) -> None:
+    def _settle(self, bundle: _Bundle, caller: _Caller, outcome: Outcome | None, shared: bool = False) -> None:
+        """`shared` marks a failure of the whole request. Only its first caller pays for the retry."""
         with self._mutex:
             if caller in bundle.waiting:
+                if shared and outcome is not None:
+                    caller.request.prepaid, bundle.failed = bundle.failed, True
                 caller.outcome, caller.request.bundled = outcome, outcome is not None
                 del bundle.waiting[caller]
                 if caller is not bundle.worker:
@@ -246,7 +253,8 @@ class Bundler:
 
     def send(self, request: Request) -> Outcome:
         """A retry travels alone, so that its age can be checked at the last moment."""
-        if self.active and request.attempt == 1 and request.operation in OPERATIONS and len(request.body) <= CALL_LIMIT_BYTES:
+        if (self.active and request.attempt == 1 and request.operation in OPERATIONS and len(request.body) <= CALL_LIMIT_BYTES
+                and may_wait_for_others()):
             outcome = (self._writes if request.invocation else self._reads).send(request)
             if outcome is not None:
                 return self._noted(outcome)
@@ -257,7 +265,7 @@ class Bundler:
         """An error without the announcement may be a proxy's, and says nothing."""
         if self._wanted and isinstance(outcome, Answer):
             if _announces(outcome):
-                self.active = self.active or time.monotonic() >= self._paused_until
+                self.active = self.active or time.monotonic() >= self._paused_until and may_wait_for_others()
             elif outcome.status == 200:
                 self.active = False
         return outcome

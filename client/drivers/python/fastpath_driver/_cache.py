@@ -14,7 +14,7 @@ from decimal import Decimal
 from typing import NamedTuple
 
 from . import _clock
-from ._sdk import Json
+from ._sdk import Json, may_wait_for_others
 from ._transport import Answer
 from ._types import Cache
 
@@ -93,7 +93,8 @@ class TableCache:
         finally:
             if mine:
                 self._land(identity, mine)
-        flight.ended.wait(max(0, SHARE_LIMIT_S - _clock.seconds_since(flight.began)))
+        if may_wait_for_others():
+            flight.ended.wait(max(0, SHARE_LIMIT_S - _clock.seconds_since(flight.began)))
         return flight.answer or read()[0]
 
     def evict(self, item: Json | None) -> None:
@@ -135,6 +136,14 @@ def written_by(request: Json) -> Written:
     else:
         writes = [(write["TableName"], write) for kinds in request.get("TransactItems", [{"": request}]) for write in kinds.values()]
     return [(table, write.get("Key") or write.get("Item")) for table, write in writes]
+
+
+def describe_hit(result: Json, request: Json) -> None:
+    """A hit consumes no capacity, whatever the get that filled its entry was told."""
+    if request.get("ReturnConsumedCapacity") == "TOTAL":
+        result["ConsumedCapacity"] = {"TableName": request["TableName"], "CapacityUnits": 0.0}
+    else:
+        result.pop("ConsumedCapacity", None)
 
 
 class Caches:

@@ -1,18 +1,21 @@
-"""Replaces a client's _make_api_call, and gives each call to the cache, the shortcut or the SDK. Thread-safe."""
+"""Replaces a client's _make_api_call, and gives each call to the cache, the shortcut, its hooks or the SDK. Thread-safe."""
 
 import dataclasses
+import inspect
 import os
 import threading
 import warnings
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
+from ._beneath import Beneath, HookedCall
 from ._bundles import Bundler
-from ._cache import Caches, TableCache, written_by
-from ._calls import Shortcut
+from ._cache import Caches, TableCache, describe_hit, written_by
+from ._calls import Codec, Shortcut
 from ._encoding import UNUSUAL
-from ._hooks import OPERATIONS, READS, Hooks, Watch, call_of_class
+from ._hooks import OPERATIONS, READS, Handlers, Survey, Watch
 from ._sdk import VERSION, Json, Sdk, Unsupported
+from ._seams import LAYERS, insert_seams, method_of_class
 from ._signing import Credentials, fit_in_headers
 from ._transport import Answer, Transport
 from ._types import Cache, Call, Calls, NotAcceleratedError, NotAcceleratedWarning, Status, Trace
@@ -28,8 +31,8 @@ class Options(NamedTuple):
 
 class _Verdict(NamedTuple):
     watch: Watch | None
-    shortcut: Shortcut | None
-    reason: str | None  # Why there is no shortcut.
+    way: Shortcut | Beneath | str  # A text tells why the SDK makes all calls.
+    tolerated: bool = False  # The program has named the hook in skip_hooks, so `required` only warns of it.
 
 
 class _Process:
@@ -61,19 +64,21 @@ class Driver:
 
     def install(self, quietly: bool) -> None:
         """`quietly` leaves the warning or error to the first call."""
-        if self._verdict.reason and not quietly:
-            self._complain(self._verdict.reason, stacklevel=5)
+        if isinstance(self._verdict.way, str) and not quietly:
+            self._complain(self._verdict, self._verdict.way, stacklevel=6)
         self._client._make_api_call = self._make_api_call
         self._client.close = self._close
         self._client._fastpath_driver = self
 
     def status(self) -> Status:
-        reason, process = self._current_verdict().reason, self._process()
+        way, process = self._current_verdict().way, self._process()
+        reason = min(way.refusals.copy().values(), default=None) if isinstance(way, Beneath) else way if isinstance(way, str) else None
         return Status(not reason, reason, bool(not reason and process.bundler and process.bundler.active), Calls(**process.counts))
 
     def bust(self, table: str, key: Mapping[str, Any] | None) -> None:
-        shortcut = self._current_verdict().shortcut
-        encoded = shortcut.encode("GetItem", {"TableName": table, "Key": dict(key)}) if shortcut and key else None
+        """A hook may change keys, so then all items go."""
+        way = self._current_verdict().way
+        encoded = way.codec.encode("GetItem", {"TableName": table, "Key": dict(key)}) if isinstance(way, Shortcut) and key else None
         self._process().caches.evict([(table, encoded["Key"] if encoded else None)])
 
     def _close(self) -> Any:
@@ -82,15 +87,25 @@ class Driver:
         return self._close_sdk()
 
     def _judge(self) -> _Verdict:
-        watch = None
+        client, named, watch = self._client, self.options.skip_hooks, None
+        if inspect.iscoroutinefunction(type(client).close):
+            return _Verdict(None, "the client uses asyncio, for which there is no driver")
         try:
-            watch = Watch(self._client)
-            sdk = Sdk(self._client)
-            return _Verdict(watch, Shortcut(sdk, Hooks(self._client, sdk, self.options.skip_hooks, self._own_call)), None)
-        except Unsupported as obstacle:
-            return _Verdict(watch, None, str(obstacle))
+            watch, survey = Watch(client), Survey(client, self._own_call)
+            survey.prepare_for_threads()
+            for hook in sorted(survey.hooks, key=lambda each: each.name in named):
+                if obstacle := hook.obstacle(named):
+                    return _Verdict(watch, obstacle, hook.name in named)
+            sdk = Sdk(client)
+            if survey.allows_shortcut:
+                return _Verdict(watch, Shortcut(sdk, Handlers(client, sdk, survey.used), Codec(sdk, *survey.converters())))
+            if insert_seams(client):
+                return self._judge()
+            return _Verdict(watch, Beneath(client, sdk, survey.hooks), any(hook.name in named for hook in survey.hooks))
+        except Unsupported as error:
+            return _Verdict(watch, str(error))
         except UNUSUAL as error:
-            return _Verdict(watch, None, f"the driver does not know the insides of this client of botocore {VERSION}: {error!r}")
+            return _Verdict(watch, f"the driver does not know the insides of this client of botocore {VERSION}: {error!r}")
 
     def _current_verdict(self) -> _Verdict:
         verdict = self._verdict
@@ -98,9 +113,9 @@ class Driver:
             verdict = self._verdict = self._judge()
         return verdict
 
-    def _complain(self, reason: str, stacklevel: int) -> None:
+    def _complain(self, verdict: _Verdict, reason: str, stacklevel: int) -> None:
         text = f"this client is not accelerated: {reason}"
-        if self.options.required:
+        if self.options.required and not verdict.tolerated:
             raise NotAcceleratedError(text)
         if self._warned != reason:
             self._warned = reason
@@ -134,11 +149,14 @@ class Driver:
         operation, process = call.operation, self._process()
         if operation not in OPERATIONS:
             return self._by_sdk(process, operation, parameters)
-        _, shortcut, reason = self._current_verdict()
-        if reason:
-            self._complain(reason, stacklevel=5)
-        if not (shortcut and (encoded := shortcut.encode(operation, parameters))
-                and fit_in_headers(credentials := shortcut.sdk.credentials())):
+        verdict = self._current_verdict()
+        if isinstance(verdict.way, Beneath):
+            return self._by_hooks(process, verdict, verdict.way, call, parameters)
+        if isinstance(verdict.way, str):
+            self._complain(verdict, verdict.way, stacklevel=5)
+            return self._by_sdk(process, operation, parameters)
+        shortcut = verdict.way
+        if not ((encoded := shortcut.codec.encode(operation, parameters)) and fit_in_headers(credentials := shortcut.sdk.credentials())):
             return self._by_sdk(process, operation, parameters)
         call.accelerated = True
         process.count("accelerated")
@@ -153,9 +171,28 @@ class Driver:
     def _by_sdk(self, process: _Process, operation: str, parameters: Json) -> Json:
         process.count("sdk")
         reads = operation in READS or operation.startswith(("Describe", "List", "Get"))
-        with process.caches.writing([] if reads else process.caches.everything):
-            result: Json = (self._own_call or call_of_class(self._client))(operation, parameters)
-            return result
+        token = LAYERS.set(None)  # A hook may be making this call.
+        try:
+            with process.caches.writing([] if reads else process.caches.everything):
+                result: Json = self._call_of_sdk()(operation, parameters)
+                return result
+        finally:
+            LAYERS.reset(token)
+
+    def _call_of_sdk(self) -> Any:
+        return self._own_call or method_of_class(self._client, "_make_api_call")
+
+    def _by_hooks(self, process: _Process, verdict: _Verdict, beneath: Beneath, call: Call, parameters: Json) -> Json:
+        hooked = HookedCall(beneath, call, self._bundler(process, beneath.sdk), process.caches,
+                            lambda reason: self._complain(verdict, reason, stacklevel=1))
+        try:
+            return hooked.run(self._call_of_sdk(), parameters)
+        finally:
+            process.count("accelerated" if call.accelerated else "sdk")
+            if call.accelerated and call.cached:
+                process.count("cached")
+            if call.accelerated and hooked.request and hooked.request.bundled:
+                process.count("bundled")
 
     def _by_cache(self, cache: TableCache, shortcut: Shortcut, call: Call, encoded: Json, credentials: Credentials) -> Json:
         def read() -> tuple[Json, Answer | None]:
@@ -164,24 +201,24 @@ class Driver:
         found = cache.get(encoded["Key"], credentials, read)
         if not isinstance(found, Answer):
             return found
-        if not (result := shortcut.decode("GetItem", found)):
+        if not (result := shortcut.codec.decode("GetItem", found)):
             return read()[0]
         result["ResponseMetadata"]["RetryAttempts"] = 0
-        if encoded.get("ReturnConsumedCapacity") == "TOTAL":
-            result["ConsumedCapacity"] = {"TableName": encoded["TableName"], "CapacityUnits": 0.0}
-        elif "ConsumedCapacity" in result:  # The get that filled the entry asked for it.
-            del result["ConsumedCapacity"]
+        describe_hit(result, encoded)
         call.cached = True
         self._process().count("cached")
         return result
 
+    def _bundler(self, process: _Process, sdk: Sdk) -> Bundler:
+        if process.bundler is None:
+            process.bundler = Bundler(Transport(sdk), self.options.bundles)
+        return process.bundler
+
     def _send(self, process: _Process, shortcut: Shortcut, call: Call, encoded: Json,
               credentials: Credentials) -> tuple[Json, Answer | None]:
-        if process.bundler is None:
-            process.bundler = Bundler(Transport(shortcut.sdk), self.options.bundles)
         request = shortcut.request(call.operation, encoded, credentials, call.trace_id)
         try:
-            return shortcut.run(request, process.bundler)
+            return shortcut.run(request, self._bundler(process, shortcut.sdk))
         finally:
             call.attempts = request.attempt
             if request.bundled:

@@ -1,19 +1,18 @@
 """Finds all code that the SDK would run in a call: handlers of events, and replaced methods.
 
-The driver runs the handlers for retries, and does the work of the SDK's other ones itself. Any further hook makes the client
-Unsupported, unless the program lets the driver skip it.
+If all of it is the SDK's own, the shortcut runs the handlers for retries, and does the work of the other ones itself.
 """
 
-import inspect
 import operator
 from collections.abc import Iterator
 from types import FunctionType, MethodType, SimpleNamespace
-from typing import Any
+from typing import Any, NamedTuple
 
 import botocore.history  # type: ignore
 from boto3.dynamodb.types import TypeDeserializer, TypeSerializer  # type: ignore
 
-from ._sdk import Json, Sdk, Unsupported
+from ._sdk import Json, Sdk
+from ._seams import Seam, honour_prepaid_retries, separate_builders
 
 READS = frozenset({"GetItem", "Query", "Scan", "BatchGetItem", "TransactGetItems"})
 OPERATIONS = READS | {"PutItem", "UpdateItem", "DeleteItem", "BatchWriteItem", "TransactWriteItems"}
@@ -29,14 +28,16 @@ _REPLACED = {
     "botocore.handlers.inject_api_version_header_if_needed",
     "botocore.handlers.set_operation_specific_signer",
     "botocore.discovery.block_endpoint_discovery_required_operations",
+    "botocore.retries.standard.MaxAttemptsSeeder.seed_max_attempts",
     "botocore.signers.RequestSigner.handler",
     "botocore.useragent.UserAgentString.rebuild_and_replace_user_agent_handler",
 }
 _CONVERT_INPUT = "boto3.dynamodb.transform.TransformationInjector.inject_attribute_value_input"
 _CONVERT_OUTPUT = "boto3.dynamodb.transform.TransformationInjector.inject_attribute_value_output"
-_OF_RESOURCES = {_CONVERT_INPUT, _CONVERT_OUTPUT, "boto3.dynamodb.transform.copy_dynamodb_params",
-                 "boto3.dynamodb.transform.TransformationInjector.inject_condition_expressions"}
-_NEEDS_RETRY = ("botocore.retryhandler.RetryHandler", "botocore.retries.standard.RetryHandler.needs_retry",
+_BUILD_CONDITIONS = "boto3.dynamodb.transform.TransformationInjector.inject_condition_expressions"
+_OF_RESOURCES = {_CONVERT_INPUT, _CONVERT_OUTPUT, _BUILD_CONDITIONS, "boto3.dynamodb.transform.copy_dynamodb_params"}
+_RETRY_WITH_QUOTA = "botocore.retries.standard.RetryHandler.needs_retry"
+_NEEDS_RETRY = ("botocore.retryhandler.RetryHandler", _RETRY_WITH_QUOTA,
                 "botocore.retries.adaptive.ClientRateLimiter.on_receiving_response")
 _LIMIT_RATE = "botocore.retries.adaptive.ClientRateLimiter.on_sending_request"
 _RELEASE_QUOTA = "botocore.retries.standard.RetryQuotaChecker.release_retry_quota"
@@ -44,12 +45,16 @@ _USED = {*_OF_RESOURCES, *_NEEDS_RETRY, _LIMIT_RATE, _RELEASE_QUOTA}
 _PYNAMODB_HEADERS = "pynamodb.connection.base.Connection._before_send"
 
 # Tracers and mocks replace these methods, in the class or in the object.
-_METHODS = (("", "_make_request"), ("_endpoint.", "make_request"), ("_endpoint.", "prepare_request"), ("_endpoint.http_session.", "send"))
+_METHODS = (("", "_make_request"), ("_serializer.", "serialize_to_request"), ("_request_signer.", "get_auth_instance"),
+            ("_endpoint.", "make_request"), ("_endpoint.", "prepare_request"), ("_endpoint.", "_send"), ("_endpoint.http_session.", "send"),
+            ("_endpoint._response_parser_factory.", "create_parser"))
 # They replace these only in the class. Recorders such as VCR.py replace the class of connections.
 _LOWER = ("client.BaseClient._emit_api_params", "client.BaseClient._convert_to_request_dict", "endpoint.Endpoint._send_request",
-          "endpoint.Endpoint._do_get_response", "endpoint.Endpoint._send", "serialize.JSONSerializer.serialize_to_request",
-          "signers.RequestSigner.sign", "auth.SigV4Auth.add_auth", "parsers.JSONParser.parse",
+          "client.BaseClient._resolve_endpoint_ruleset", "endpoint.Endpoint._do_get_response", "signers.RequestSigner.sign",
+          "serialize.JSONSerializer.serialize_to_request", "auth.SigV4Auth.add_auth", "parsers.JSONParser.parse",
           *(f"awsrequest.AWS{scheme}ConnectionPool.{name}" for scheme in ("HTTP", "HTTPS") for name in ("urlopen", "ConnectionCls")))
+# The driver does the work of these itself, so it cannot lie beneath their replacements.
+_NEVER_RUN = {"serialize_to_request", "get_auth_instance", "add_auth", "_send", "send", "urlopen", "ConnectionCls"}
 _watched_lower = operator.attrgetter(*_LOWER)
 # The emitter replaces its _lookup_cache whenever a handler comes or goes.
 _watched = operator.attrgetter("meta.events._emitter._lookup_cache", "_request_signer._credentials", "__class__._make_api_call",
@@ -65,8 +70,8 @@ class Watch:
 
     def __init__(self, client: Any) -> None:
         self._client = client
-        self._objects = _watched(client) + _watched_lower(botocore)
-        self._methods, self._records = _watched_in_objects(client), _HISTORY._enabled
+        self._objects, self._methods = _watched(client) + _watched_lower(botocore), _watched_in_objects(client)
+        self._kinds, self._records = [*map(type, self._objects + self._methods)], _HISTORY._enabled
         self._converters = [dict(each) for each in _CONVERTERS]
 
     def changed(self) -> bool:
@@ -75,15 +80,23 @@ class Watch:
         except AttributeError:
             return True
         # A wrapper of the library wrapt is made anew at each access, and claims to equal its function. Only its type shows it.
-        same = all(map(operator.is_, objects, self._objects)) or (
-            objects[0] is self._objects[0] and objects == self._objects and [*map(type, objects)] == [*map(type, self._objects)])
-        return not same or methods != self._methods or _HISTORY._enabled != self._records or _CONVERTERS != self._converters
+        return (objects[0] is not self._objects[0] or objects != self._objects or methods != self._methods
+                or [*map(type, objects + methods)] != self._kinds or _HISTORY._enabled != self._records or _CONVERTERS != self._converters)
 
 
-def call_of_class(client: Any) -> Any:
-    """Returns the _make_api_call that the client would have now, without the driver."""
-    method = inspect.getattr_static(type(client), "_make_api_call")
-    return method.__get__(client, type(client)) if hasattr(method, "__get__") else method
+class Hook(NamedTuple):
+    """Code of the program or of a library."""
+
+    name: str
+    event: str = ""  # Empty for a replaced method.
+
+    def obstacle(self, named: frozenset[str]) -> str | None:
+        """Tells why the driver cannot lie beneath this hook, if so. `named` is the option skip_hooks."""
+        if not self.event and self.name in _NEVER_RUN:
+            return f"other code has replaced the SDK's '{self.name}', which the driver would leave out"
+        if self.event == "before-send" and self.name not in named:
+            return f"the hook '{self.name}' of the event before-send may send or answer the requests itself"
+        return None
 
 
 def _name_of(handler: Any) -> str:
@@ -91,8 +104,10 @@ def _name_of(handler: Any) -> str:
     return f"{named.__module__}.{named.__qualname__}"
 
 
-def _is_the_sdks(code: Any) -> bool:
+def is_the_sdks(code: Any) -> bool:
     """A wrapper copies the name of its function, but not its globals."""
+    if type(code) is Seam:
+        return is_the_sdks(code.beneath())
     if type(code) is type:
         return code.__module__.startswith("botocore.")
     function = code.__func__ if type(code) is MethodType else code
@@ -100,54 +115,62 @@ def _is_the_sdks(code: Any) -> bool:
 
 
 def _handlers(client: Any, operation: str) -> Iterator[tuple[str, Any]]:
+    """A handler of all events comes only with "*"."""
     handlers = client.meta.events._emitter._handlers
+    of_all = handlers.prefix_search(f"*.dynamodb.{operation}")
     for event in sorted(handlers._root["children"].keys() - _EVENTS_OUTSIDE_CALLS):
         for handler in handlers.prefix_search(f"{event}.dynamodb.{operation}"):
-            yield event, handler
+            if event == "*" or handler not in of_all:
+                yield event, handler
 
 
-def _used_handlers(client: Any, operation: str, skipped: frozenset[str]) -> dict[str, Any]:
-    used = {}
-    for event, handler in _handlers(client, operation):
-        name = _name_of(handler)
-        genuine = _is_the_sdks(handler) or _is_the_sdks(type(handler).__call__)
-        if genuine and name in _USED and name not in used:
-            used[name] = handler
-        elif not (genuine and name in _REPLACED or name in skipped or name == _PYNAMODB_HEADERS and not handler.__self__._extra_headers):
-            raise Unsupported(f"the driver would leave out the hook '{name}' of the event {event}")
-    return used
+class Survey:
+    """`own_call` is a _make_api_call that was set on the client itself, or None."""
+
+    def __init__(self, client: Any, own_call: Any) -> None:
+        methods = [("_make_api_call", own_call or type(client)._make_api_call),
+                   *zip((name for _, name in _METHODS), _watched_in_objects(client)),
+                   *zip((path.rpartition(".")[2] for path in _LOWER), _watched_lower(botocore))]
+        self.hooks = [Hook(name) for name, method in methods if not is_the_sdks(method)]
+        used, *others = [self._sort_handlers(client, operation) for operation in sorted(OPERATIONS)]
+        self.used = used  # The SDK's handlers that the shortcut needs, by name.
+        self.allows_shortcut = (not self.hooks and not _HISTORY._enabled and all(each == used for each in others)
+                                and used.keys() & _OF_RESOURCES in (set(), _OF_RESOURCES)
+                                and all(is_the_sdks(getattr(converter, name)) for converter in self.converters()
+                                        for name in dir(converter) if not name.startswith("__")))
+
+    def _sort_handlers(self, client: Any, operation: str) -> dict[str, Any]:
+        used = {}
+        for event, handler in _handlers(client, operation):
+            name = _name_of(handler)
+            genuine = is_the_sdks(handler) or is_the_sdks(type(handler).__call__)
+            if genuine and name in _USED and name not in used:
+                used[name] = handler
+            elif not (genuine and name in _REPLACED or name == _PYNAMODB_HEADERS and not handler.__self__._extra_headers):
+                self.hooks.append(Hook(name, event))
+        return used
+
+    def converters(self) -> tuple[Any, ...]:
+        """The serializer and the deserializer of a resource's client."""
+        if _CONVERT_OUTPUT not in self.used:
+            return ()
+        return self.used[_CONVERT_INPUT].__self__._serializer, self.used[_CONVERT_OUTPUT].__self__._deserializer
+
+    def prepare_for_threads(self) -> None:
+        if handler := self.used.get(_RETRY_WITH_QUOTA):
+            honour_prepaid_retries(handler.__self__)
+        if handler := self.used.get(_BUILD_CONDITIONS):
+            separate_builders(handler.__self__)
 
 
-def _check_methods(client: Any, skipped: frozenset[str], own_call: Any) -> None:
-    methods = [("_make_api_call", own_call or type(client)._make_api_call),
-               *zip((name for _, name in _METHODS), _watched_in_objects(client)),
-               *zip((path.rpartition(".")[2] for path in _LOWER), _watched_lower(botocore))]
-    for name, method in methods:
-        if not _is_the_sdks(method) and name not in skipped:
-            raise Unsupported(f"the driver would leave out the hook '{name}', a method of the SDK that other code has replaced")
-    if _HISTORY._enabled:
-        raise Unsupported("botocore records a history of calls")
+class Handlers:
+    """The SDK's handlers that the shortcut runs."""
 
-
-class Hooks:
-    """The SDK's handlers that accelerated calls need. `own_call` is a _make_api_call that was set on the client itself, or None."""
-
-    def __init__(self, client: Any, sdk: Sdk, skipped: frozenset[str], own_call: Any) -> None:
-        _check_methods(client, skipped, own_call)
-        used, *others = (_used_handlers(client, operation, skipped) for operation in sorted(OPERATIONS))
-        if any(each != used for each in others) or used.keys() & _OF_RESOURCES not in (set(), _OF_RESOURCES):
-            raise Unsupported("the SDK's own hooks were rearranged")
+    def __init__(self, client: Any, sdk: Sdk, used: dict[str, Any]) -> None:
         self._client, self._sdk = client, sdk
         self._needs_retry = [used[name] for name in _NEEDS_RETRY if name in used]
         self._release_quota, self._convert_output = used.get(_RELEASE_QUOTA), used.get(_CONVERT_OUTPUT)
         self.limit_rate: Any = used.get(_LIMIT_RATE)  # Only the adaptive mode has it, and must also see each success.
-        self.serializer: Any = None  # Only a resource's client has these two.
-        self.deserializer: Any = None
-        if self._convert_output:
-            self.serializer, self.deserializer = used[_CONVERT_INPUT].__self__._serializer, self._convert_output.__self__._deserializer
-            for converter in (self.serializer, self.deserializer):
-                if not all(_is_the_sdks(getattr(converter, name)) for name in dir(converter) if not name.startswith("__")):
-                    raise Unsupported(f"the resource converts values with a changed {type(converter).__name__}")
         # This is also a trial: changed handlers fail now, and not after a write was sent.
         self._first_notes = self._ask_about_success(1)
         self.succeeded({})

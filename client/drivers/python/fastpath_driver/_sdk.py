@@ -1,12 +1,14 @@
 """The parts of botocore that the driver borrows: settings, credentials, sockets with their TLS, and errors.
 
-Only this file and _hooks.py know botocore's private names. The constructor tries them all, so a change shows before any call.
+Only this file, _hooks.py and _seams.py know botocore's private names. They try them all at the start, so a change shows
+before any call.
 """
 
 import contextlib
 import os
 import socket
 import ssl
+import threading
 import urllib.parse
 import zlib
 from datetime import datetime
@@ -38,10 +40,27 @@ def is_readable(idle: socket.socket) -> bool:
     return bool(urllib3.util.wait_for_read(idle, timeout=0))
 
 
+def may_wait_for_others() -> bool:
+    """If gevent or eventlet has patched sockets but not threads, a wait for a lock stops all greenlets, also the lock's holder."""
+    return not socket.socket.__module__.startswith(("gevent", "eventlet")) or threading.Lock.__module__.startswith(("gevent", "eventlet"))
+
+
 def utc_now() -> datetime:
     """The clock of the SDK's signatures. A test may fake another clock, or only this one."""
     now: datetime = (getattr(botocore.auth, "get_current_datetime", None) or botocore.auth.datetime.datetime.utcnow)()
     return now
+
+
+def features_in_use() -> frozenset[str]:
+    """Newer SDKs name the features of the current call in its user agent."""
+    context = botocore.context.get_context() if hasattr(botocore, "context") else None
+    return frozenset(context.features if context else ())
+
+
+def raw_headers(prepared: Any) -> Any:
+    """Returns the names and values of a prepared request's headers, without looking each name up again."""
+    headers = prepared.headers
+    return zip(map(str, headers._dict), headers._dict.values()) if type(headers) is botocore.awsrequest.HeadersDict else headers.items()
 
 
 def checksum_error(headers: dict[str, str], body: bytes) -> Exception | None:
@@ -67,6 +86,8 @@ class Sdk:
         self._finds_cuts_by_checksum = urllib3.__version__.startswith("1.") and config.retries["mode"] == "legacy"
         self._check_settings(url)
         utc_now()
+        features_in_use()
+        raw_headers(self.response(200, {}, b""))
         self._name = Name()
         connection = self._new_connection()
         if not connection._dns_host or not callable(connection._new_conn):
@@ -154,11 +175,14 @@ class Sdk:
         error.__cause__ = cause
         return error
 
-    def parse(self, operation: str, status: int, headers: dict[str, str], body: bytes) -> tuple[Any, Json]:
-        """Parses with the SDK's code. Returns the pair that its retry handlers take."""
-        endpoint, model = self._client._endpoint, self.model(operation)
+    def response(self, status: int, headers: dict[str, str], body: bytes) -> Any:
         response = botocore.awsrequest.AWSResponse(self.url, status, headers, None)
         response._content = body
+        return response
+
+    def parse(self, operation: str, status: int, headers: dict[str, str], body: bytes) -> tuple[Any, Json]:
+        """Parses with the SDK's code. Returns the pair that its retry handlers take."""
+        endpoint, model, response = self._client._endpoint, self.model(operation), self.response(status, headers, body)
         raw = {"headers": headers, "status_code": status, "body": response.content, "context": {"operation_name": operation}}
         parser = endpoint._response_parser_factory.create_parser("json")
         parsed = parser.parse(raw, model.output_shape)

@@ -7,6 +7,7 @@ from hashlib import sha256
 from typing import NamedTuple, Protocol
 
 JSON = "application/x-amz-json-1.0"
+TARGET = "DynamoDB_20120810."  # The start of X-Amz-Target.
 
 
 class Credentials(Protocol):
@@ -29,7 +30,9 @@ class _Prepared(NamedTuple):
     headers: str  # The signed ones between Content-Type and X-Amz-Target, in canonical form.
     names: str
     preamble: str  # Of the string to sign.
+    authorization: str  # Up to the signature.
     head: str  # Of the request, up to the signature.
+    added: dict[str, str]  # The other headers that the SDK's signer adds.
 
 
 class Signer:
@@ -37,16 +40,26 @@ class Signer:
         self._host, self._region, self._user_agent, self._utc_now = host, region, user_agent, utc_now
         self._prepared: _Prepared | None = None
 
-    def request(self, credentials: Credentials, operation: str, body: bytes, unsigned: str = "", content_type: str = JSON) -> bytes:
-        """`unsigned` has further headers, each with its CRLF."""
+    def request(self, credentials: Credentials, operation: str, body: bytes, user_agent: str, unsigned: str = "",
+                content_type: str = JSON) -> bytes:
+        """`user_agent` is empty for the client's. `unsigned` has further headers, each with its CRLF."""
+        prepared, signature = self._sign(credentials, operation, body, content_type)
+        return (f"{prepared.head}{signature}\r\ncontent-type:{content_type}\r\nx-amz-target:{TARGET}{operation}\r\n"
+                f"user-agent:{user_agent or self._user_agent}\r\n{unsigned}content-length:{len(body)}\r\n\r\n").encode() + body
+
+    def headers(self, credentials: Credentials, operation: str, body: bytes) -> dict[str, str]:
+        """Returns the headers that sign a request of the SDK."""
+        prepared, signature = self._sign(credentials, operation, body, JSON)
+        return prepared.added | {"Authorization": prepared.authorization + signature}
+
+    def _sign(self, credentials: Credentials, operation: str, body: bytes, content_type: str) -> tuple[_Prepared, str]:
         second, prepared = self._utc_now().replace(microsecond=0), self._prepared
         if prepared is None or prepared.second != second or prepared.credentials != credentials:
             prepared = self._prepared = self._prepare(second, credentials)
-        kind, target = f"content-type:{content_type}", f"x-amz-target:DynamoDB_20120810.{operation}"
-        canonical = f"POST\n/\n\n{kind}\n{prepared.headers}{target}\n\n{prepared.names}\n{sha256(body).hexdigest()}"
+        canonical = (f"POST\n/\n\ncontent-type:{content_type}\n{prepared.headers}x-amz-target:{TARGET}{operation}\n\n"
+                     f"{prepared.names}\n{sha256(body).hexdigest()}")
         # Unlike hmac.digest, this keeps the interpreter's lock.
-        signature = hmac.new(prepared.key, (prepared.preamble + sha256(canonical.encode()).hexdigest()).encode(), sha256).hexdigest()
-        return f"{prepared.head}{signature}\r\n{kind}\r\n{target}\r\n{unsigned}content-length:{len(body)}\r\n\r\n".encode() + body
+        return prepared, hmac.new(prepared.key, (prepared.preamble + sha256(canonical.encode()).hexdigest()).encode(), sha256).hexdigest()
 
     def _prepare(self, second: datetime, credentials: Credentials) -> _Prepared:
         stamp = second.strftime("%Y%m%dT%H%M%SZ")
@@ -54,11 +67,12 @@ class Signer:
         key = f"AWS4{credentials.secret_key}".encode()
         for part in scope.split("/"):
             key = hmac.digest(key, part.encode(), "sha256")
-        signed = {"host": self._host, "x-amz-date": stamp}
+        added = {"X-Amz-Date": stamp}
         if credentials.token:
-            signed["x-amz-security-token"] = " ".join(credentials.token.split())
+            added["X-Amz-Security-Token"] = " ".join(credentials.token.split())
+        signed = {"host": self._host} | {name.lower(): value for name, value in added.items()}
         lines, names = [f"{name}:{value}" for name, value in signed.items()], ";".join(["content-type", *signed, "x-amz-target"])
-        head = ["POST / HTTP/1.1", *lines, f"user-agent:{self._user_agent}", "accept-encoding:identity",
-                f"authorization:AWS4-HMAC-SHA256 Credential={credentials.access_key}/{scope}, SignedHeaders={names}, Signature="]
+        authorization = f"AWS4-HMAC-SHA256 Credential={credentials.access_key}/{scope}, SignedHeaders={names}, Signature="
+        head = ["POST / HTTP/1.1", *lines, "accept-encoding:identity", f"authorization:{authorization}"]
         return _Prepared(second, credentials, key, "\n".join([*lines, ""]), names, f"AWS4-HMAC-SHA256\n{stamp}\n{scope}\n",
-                         "\r\n".join(head))
+                         authorization, "\r\n".join(head), added)

@@ -40,7 +40,10 @@ class Request:
     trace: str  # The value of X-Amzn-Trace-Id, or empty.
     credentials: Credentials
     began: _clock.Moment  # The start of the first try that may have run.
+    headers: str = ""  # Those of tracers, each with its CRLF.
+    user_agent: str = ""  # Empty for the client's.
     attempt: int = 1
+    prepaid: bool = False  # The try has failed with its whole bundle, for which another call pays the quota of retries.
     bundled: bool = False
     in_doubt: bool = False  # Whether an earlier try of this write may have run.
 
@@ -121,7 +124,7 @@ class Transport:
 
     def send(self, request: Request) -> Outcome:
         """Makes one try, as an ordinary request of DynamoDB's API. Raises TooLate."""
-        headers = f"amz-sdk-request:attempt={request.attempt}\r\n"
+        headers = f"{request.headers}amz-sdk-request:attempt={request.attempt}\r\n"
         if request.invocation:
             headers += f"amz-sdk-invocation-id:{request.invocation}\r\n"
         if request.trace:
@@ -131,7 +134,7 @@ class Transport:
             try:
                 if request.attempt > 1 and request.too_late():  # Connecting may have taken long.
                     raise TooLate
-                connection.send(self.signer.request(request.credentials, request.operation, request.body, headers))
+                connection.send(self.signer.request(request.credentials, request.operation, request.body, request.user_agent, headers))
                 return connection.receive_rest(self.sdk.read_timeout_s)
             finally:
                 self.give_back(connection)

@@ -1,16 +1,16 @@
-"""api.py [--long] [--bundled] MODULE...: runs modules of the gateway's boto3 suites with accelerated clients.
+"""api.py [--long] [--bundled] [--hooked] MODULE...: runs modules of the gateway's boto3 suites with accelerated clients.
 
 A fallback would pass every test, so this also counts. Of the successful calls on items,
 the SDK may make only those of a few tests with hooks.
-With --bundled, even a lone call travels in a bundle.
+With --bundled, even a lone call travels in a bundle. With --hooked, the driver lies beneath the harness's hook.
 """
 
 import collections
 import sys
 import types
 
-from support import ROOT, boto3, effort
-from fastpath_driver import _bundles, accelerate, status
+from support import HOOKED, ROOT, boto3, effort
+from fastpath_driver import _bundles, _hooks, accelerate, status
 from fastpath_driver._hooks import OPERATIONS
 
 sys.path.insert(0, str(ROOT / "tests/gateway/python"))  # It comes first, since both folders have a test_bundles.py.
@@ -34,7 +34,7 @@ class NoteSuccess:
 
 
 def read_strongly_outside(client):
-    """The harness registers a hook for strong reads, which the driver is told to skip."""
+    """The harness registers a hook for strong reads, which `main` hides from the driver."""
     inner, handlers = client._make_api_call, client.meta.events._emitter._handlers
 
     def call(operation, parameters):
@@ -48,19 +48,22 @@ class Session(boto3.session.Session):
     def client(self, service, **settings):
         made = super().client(service, **settings)
         if service == "dynamodb":
-            clients.append(accelerate(made, skip_hooks=["harness._read_strongly"], trace=NoteSuccess))
-            read_strongly_outside(made)
+            clients.append(accelerate(made, trace=NoteSuccess))
+            if not HOOKED:
+                read_strongly_outside(made)
         return made
 
 
 def main():
-    options = {word for word in sys.argv if word in ("--long", "--bundled")}
+    options = {word for word in sys.argv if word in ("--long", "--bundled", "--hooked")}
     sys.argv = [word for word in sys.argv if word not in options]
     if "--long" in options and not effort.LONG:
         print(f"skipped: {effort.ONLY_LONG}")
         sys.exit(77)
     if "--bundled" in options:
         _bundles.FEWEST_CALLS = 1
+    if not HOOKED:
+        _hooks._handlers = lambda *given, inner=_hooks._handlers: (each for each in inner(*given) if each[1] is not harness._read_strongly)
     harness._session = Session()
     try:
         harness.main()

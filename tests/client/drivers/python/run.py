@@ -1,11 +1,14 @@
-"""run.py [--newest] MODULE...: runs these tests with Debian's boto3, or with the newest of conda-forge."""
+"""run.py [--newest] [--hooked] MODULE...: runs these tests with Debian's boto3, or with the newest of conda-forge.
+
+With --hooked, every client has a hook, so the driver lies beneath botocore.
+"""
 
 import os
 import pathlib
 import sys
 import unittest
 
-NEWEST = pathlib.Path(__file__).resolve().parents[4] / ".build/boto3-newest"
+NEWEST = pathlib.Path(__file__).resolve().parents[4] / ".build/python-newest"
 
 if sys.argv[1] == "--newest":
     if not (NEWEST / "installed").exists():
@@ -16,4 +19,4 @@ if sys.argv[1] == "--newest":
 import support  # noqa: E402
 
 print(f"boto3 {support.boto3.__version__}, FASTPATH_SEED={support.SEED}", flush=True)
-unittest.main(module=None, warnings="ignore")
+unittest.main(module=None, argv=[word for word in sys.argv if word != "--hooked"], warnings="ignore")

@@ -37,7 +37,10 @@ SEED = int(os.environ.get("FASTPATH_SEED", random.randrange(1 << 32)))
 PATIENCE_S = nodes.TIMEOUT_S
 KEY = {"p": {"S": "a"}}
 eventually = functools.partial(nodes.eventually, interval_s=0.002)
+HOOKED = "--hooked" in sys.argv
 session = boto3.session.Session()
+if HOOKED:
+    session.events.register("after-call.dynamodb", lambda **_: None)
 _names = itertools.count()
 
 
@@ -72,11 +75,11 @@ def outcome(call, *arguments, **parameters):
 class Node:
     """A real node that checks signatures. It lasts as long as the process."""
 
-    def __init__(self, *options):
+    def __init__(self, *options, count=1):
         stack = contextlib.ExitStack()
         atexit.register(stack.close)
         self.data = stack.enter_context(nodes.folder())
-        cluster = self.cluster = nodes.Cluster(os.environ["FASTPATH_BIN"], self.data, 1, "--groups", "2", *options)
+        cluster = self.cluster = nodes.Cluster(os.environ["FASTPATH_BIN"], self.data, count, "--groups", "2", *options)
         stack.callback(cluster.close)
         cluster.start()
         self.port = cluster.gateway_port(0)

@@ -5,6 +5,7 @@ import json
 import random
 import signal
 import threading
+import time
 from unittest import mock
 
 from support import (CHUNKED, CLOSE, PATIENCE_S, SEED, DriverTest, add, answer, chunk, effort, eventually, fast, get, line, node, outcome,
@@ -12,6 +13,8 @@ from support import (CHUNKED, CLOSE, PATIENCE_S, SEED, DriverTest, add, answer, 
 from botocore import exceptions
 from botocore.credentials import Credentials
 from fastpath_driver import _bundles, accelerate, status
+
+QUOTA_OF_RETRIES = 100  # In the SDK's standard mode.
 
 
 def echo(body):
@@ -146,6 +149,51 @@ class Scripted(DriverTest):
             bundle, *retries = self.server.requests
             self.assertCountEqual([(each.headers["amz-sdk-invocation-id"], each.headers["amz-sdk-request"], each.body) for each in retries],
                                   [(fields[1].decode(), "attempt=2", fields[4]) for fields in bundle.lines[received.count(b"\n"):]])
+
+    def test_a_failed_bundle_costs_the_quota_one_retry(self):
+        def serve(request):
+            if request.headers["amz-sdk-request"] == "attempt=2":
+                decided.wait()  # A success would refill the quota.
+            return self.serve(request)
+
+        keys, self.server.serve = [str(number) for number in range(_bundles.CALLS_LIMIT)], serve
+        for mode, fault in (("standard", [CLOSE]), ("standard", answer(b"<html>", 502)), ("adaptive", [CHUNKED + chunk(b"0 2"), CLOSE])):
+            self.connect(attempts=2, mode=mode)
+            decided, self.serve_bundle = self.event(), lambda _: fault
+            futures = self.together(keys, add)
+            eventually("all have retried or failed", lambda: len(self.server.requests) + sum(each.done() for each in futures) > len(keys))
+            decided.set()
+            self.assertEqual((keys_of(futures), self.sizes()[0]), (keys, len(keys)))
+
+    def test_later_retries_of_a_bundles_calls_pay(self):
+        self.connect(attempts=1000)
+        with self.gathering():
+            futures = [self.begin(key) for key in "abc"]
+            self.server.script(answer(b"<html>", 503))
+        self.assertTrue(all(each.exception(PATIENCE_S).response["ResponseMetadata"]["RetryQuotaReached"] for each in futures))
+        self.assertEqual(self.sizes(), [3] + [0] * (QUOTA_OF_RETRIES + 2))
+
+    def test_a_long_line_does_not_use_up_the_timeout_of_its_neighbours(self):
+        def feed(lines, data, inner=_bundles.Lines.feed):
+            yield from inner(lines, data)
+            if data:
+                fed.release()
+
+        def serve(request):
+            first, second = lines_for(request)
+            yield CHUNKED + chunk(first[:-5])
+            fed.acquire(timeout=PATIENCE_S)
+            clock.monotonic.return_value += 100
+            yield chunk(first[-5:])
+            fed.acquire(timeout=PATIENCE_S)
+            time.sleep(0.1)
+            yield chunk(second) + chunk(b"")
+
+        self.connect(attempts=1, read_timeout=60)
+        clock = self.enterContext(mock.patch.object(_bundles, "time", **{"monotonic.return_value": 0}))
+        self.enterContext(mock.patch.object(_bundles.Lines, "feed", feed))
+        self.serve_bundle, fed = serve, threading.Semaphore(0)
+        self.assertEqual(keys_of(self.together("ab")), list("ab"))
 
     def test_a_bad_line_is_retried(self):
         for bad in (b"", b"nonsense\n", line(0), line(2), line(1).replace(b"{}", b"{ }"), line(1, status=503)):

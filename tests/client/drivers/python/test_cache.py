@@ -6,7 +6,7 @@ import tracemalloc
 from decimal import Decimal
 from unittest import mock
 
-from support import CLOSE, KEY, PATIENCE_S, DriverTest, add, answer, effort, eventually, get, node, outcome, refusal, sdk
+from support import CLOSE, HOOKED, KEY, PATIENCE_S, DriverTest, add, answer, effort, eventually, get, node, outcome, refusal, sdk
 from botocore.credentials import Credentials
 from fastpath_driver import Cache, _cache, accelerate, bust, status
 
@@ -80,7 +80,8 @@ class Scripted(DriverTest):
                 (lambda: db.transact_write_items(TransactItems=[{"Delete": keyed}]), "a"),
                 (lambda: db.transact_write_items(TransactItems=({"Delete": keyed},)), "ab"),
                 (lambda: db.execute_statement(Statement="DELETE"), "ab"), (lambda: db.delete_table(TableName="things"), "ab"),
-                (lambda: bust(db, "things", KEY), "a"), (lambda: bust(db, "things"), "ab"), (lambda: bust(db, "things", {"p": 1}), "ab"),
+                (lambda: bust(db, "things", KEY), "ab" if HOOKED else "a"),
+                (lambda: bust(db, "things"), "ab"), (lambda: bust(db, "things", {"p": 1}), "ab"),
                 (lambda: add(db, table="others"), ""), (lambda: db.describe_table(TableName="things"), "")):
             for reply in (answer(), [CLOSE]):
                 self.misses("ab")

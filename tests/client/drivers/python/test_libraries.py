@@ -6,15 +6,17 @@ import re
 from unittest import mock
 
 from support import PACKAGE, DriverTest, answer, boto3, get, node, sdk
-import botocore.client
 import wrapt
-from fastpath_driver import Cache, Calls, accelerate, bust, status
+from botocore.client import BaseClient
+from botocore.endpoint import Endpoint
+from fastpath_driver import Cache, Calls, NotAcceleratedError, accelerate, bust, status
+from opentelemetry import propagate
 from opentelemetry.sdk.trace import TracerProvider
 from opentelemetry.sdk.trace.export import SimpleSpanProcessor
 from opentelemetry.sdk.trace.export.in_memory_span_exporter import InMemorySpanExporter
 from opentelemetry.trace import SpanKind, StatusCode
 from pynamodb.attributes import BinaryAttribute, NumberAttribute, UnicodeAttribute, VersionAttribute
-from pynamodb.connection import Connection
+from pynamodb.connection import Connection, TableConnection
 from pynamodb.exceptions import PutError, TransactWriteError
 from pynamodb.indexes import AllProjection, GlobalSecondaryIndex
 from pynamodb.models import Model
@@ -55,15 +57,26 @@ class Libraries(DriverTest):
         (single, bundle), trace = self.server.requests, f"{page.context.trace_id:032x}"
         self.assertEqual((single.headers["x-amzn-trace-id"], bundle.lines[0][3]), (f"Root={trace}", trace.encode()))
 
-    def test_automatic_instrumentation_runs_unless_it_is_skipped(self):
-        calls, clients = [], [accelerate(sdk(self.server), skip_hooks=names) for names in ([], ["_make_api_call"])]
-        wrapper = wrapt.FunctionWrapper(botocore.client.BaseClient._make_api_call,
-                                        lambda inner, client, arguments, named: calls.append(client) or inner(*arguments, **named))
-        with mock.patch.object(botocore.client.BaseClient, "_make_api_call", wrapper):
-            for db in clients:
-                get(db)
-                self.assertFalse(db._fastpath_driver._verdict.watch.changed())
-        self.assertEqual(calls, clients[:1])
+    def test_wrappers_like_those_of_opentelemetrys_instrumentation(self):
+        """Neither Debian nor conda-forge has that package. It wraps these two methods."""
+        def trace(inner, _, arguments, named):
+            with provider.get_tracer("test").start_as_current_span(arguments[0]):
+                return inner(*arguments, **named)
+
+        def inject(inner, _, arguments, named):
+            propagate.inject(arguments[0].headers)
+            return inner(*arguments, **named)
+
+        provider, spans = TracerProvider(), InMemorySpanExporter()
+        provider.add_span_processor(SimpleSpanProcessor(spans))
+        clients = [accelerate(sdk(self.server), required=True, skip_hooks=names) for names in ([], ["_make_api_call", "prepare_request"])]
+        for owner, name, wrapper in ((BaseClient, "_make_api_call", trace), (Endpoint, "prepare_request", inject)):
+            self.enterContext(mock.patch.object(owner, name, wrapt.FunctionWrapper(getattr(owner, name), wrapper)))
+        for db in clients:
+            get(db)
+            self.assertEqual((db._fastpath_driver._verdict.watch.changed(), status(db).calls), (False, Calls(accelerated=1)))
+        self.assertEqual([("GetItem", int(each.headers["traceparent"].split("-")[1], 16)) for each in self.server.requests],
+                         [(span.name, span.context.trace_id) for span in spans.get_finished_spans()])
 
     def model(self, **meta):
         class Note(Model):
@@ -114,6 +127,16 @@ class Libraries(DriverTest):
         with TransactWrite(connection=connection) as transaction:
             transaction.save(self.model()("a", 1))
         self.assertEqual(status(connection).calls, Calls(accelerated=1))
+
+    def test_other_ways_to_write_the_line(self):
+        self.assertRaises(NotAcceleratedError, accelerate(required=True)(self.model(extra_headers={"a": "b"})).get, "a", 1)
+        self.assertTrue(status(accelerate(TableConnection("users", host=node().url), required=True)).accelerated)
+
+    def test_a_model_keeps_its_mock(self):
+        model = accelerate(self.model(host=self.server.url), required=True)
+        with mock.patch.object(Connection, "client", **{"_make_api_call.return_value": {}}) as client:
+            model("a", 1).save()
+            self.assertEqual((client._make_api_call.call_count, status(model).reason, self.server.requests), (1, "it is a mock", []))
 
     def test_a_model_uses_the_cache(self):
         model = self.model()
