@@ -15,7 +15,10 @@ install_drivers() {
   python3 -B "$root/tests/support/npm.py" "$root/bench/app" "$root/.build/application"
 }
 
-install_python() { need_from_conda 'Python with boto3 and psycopg 3' application-python python boto3 psycopg psycopg-c; }
+install_python() {
+  need_from_conda 'Python with boto3, psycopg 3 and monitors' application-python python boto3 psycopg psycopg-c \
+    sentry-sdk aws-xray-sdk opentelemetry-sdk
+}
 
 install_store() {
   case $1 in

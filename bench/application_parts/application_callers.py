@@ -30,7 +30,7 @@ class Way:
 
     @property
     def in_python(self) -> bool:
-        return self.client in ("boto3", "pydriver", "psycopg")
+        return self.client.startswith(("boto3", "pydriver", "psycopg"))
 
     def of_process(self, index: int) -> "Way":
         """An accelerated client bundles the calls to one endpoint, so each of its processes has one gateway. So has Python's."""
@@ -84,6 +84,7 @@ class Callers:
         self._items, self._variables = items, variables
         self._in_node = [Caller(items, index, processes, variables=variables) for index in range(processes)]
         self._in_python: list[Caller] = []
+        self._python_by_monitor: dict[str, list[Caller]] = {}
         self._callers = self._in_node  # Those of the current way.
         self._servers = servers
         self._used_s = (0.0, 0.0)
@@ -93,10 +94,7 @@ class Callers:
             caller.close()
 
     def connect(self, way: Way) -> None:
-        if way.in_python and not self._in_python:
-            variables = {**self._variables, "PYTHONPATH": str(APP.parents[1] / "client/drivers/python")}
-            self._in_python = [Caller(self._items, i, script="python/caller.py", variables=variables) for i in range(len(self._in_node))]
-        self._callers = self._in_python if way.in_python else self._in_node
+        self._callers = self._python_for(way.client.partition("-")[2]) if way.in_python else self._in_node
         for index, caller in enumerate(self._callers):
             caller.send("connect", asdict(way.of_process(index)))
         for caller in self._callers:
@@ -140,6 +138,16 @@ class Callers:
             entries = (entry for caller in self._in_node + self._in_python for entry in caller.ask("ledger", table))
             yield from wrong_rows(table, entries, held[table])
         yield from torn_sales(held["products"], held["orders"])
+
+    def _python_for(self, monitor: str) -> list[Caller]:
+        """A monitor changes its whole process, so each has its own."""
+        if monitor not in self._python_by_monitor:
+            variables = {**self._variables, "PYTHONPATH": str(APP.parents[1] / "client/drivers/python"), "FASTPATH_MONITOR": monitor}
+            callers = [Caller(self._items, len(self._in_python) + i, script="python/caller.py", variables=variables)
+                       for i in range(len(self._in_node))]
+            self._python_by_monitor[monitor] = callers
+            self._in_python += callers
+        return self._python_by_monitor[monitor]
 
     def _ask_all(self, command: str, argument: object) -> list[Any]:
         for caller in self._callers:

@@ -3,6 +3,7 @@
 import collections
 import concurrent.futures
 import json
+import os
 import random
 import sys
 import threading
@@ -10,9 +11,11 @@ import time
 from typing import Any
 
 from application import WORKLOADS, Application, Tally
+from monitors import MONITORS, OPERATIONS_PER_TRACE
 from stores import DynamoDb, Postgres
 
 application = Application(*map(int, sys.argv[1:]))
+trace = MONITORS[os.environ.get("FASTPATH_MONITOR", "")]()
 
 
 def connect(way: dict[str, Any]) -> None:
@@ -23,23 +26,29 @@ def connect(way: dict[str, Any]) -> None:
     application.store = Postgres(way) if way["driver"] == "postgres" else DynamoDb(way)
 
 
+def operate(name: str, tally: Tally, end: float, messages: dict[str, str]) -> bool:
+    """Returns whether it has succeeded before the end."""
+    begun = time.monotonic()
+    tally.begun += 1
+    try:
+        application.operations[name](tally)
+    except Exception as error:
+        tally.failures[type(error).__name__] += 1
+        messages.setdefault(type(error).__name__, str(error))
+        return False
+    now = time.monotonic()
+    tally.micros[round(float(f"{1e6 * (now - begun):.3g}"))] += 1
+    return now < end
+
+
 def loop(names: list[str], end: float, messages: dict[str, str]) -> tuple[int, dict[str, Tally]]:
     """Returns the successes before the end, and the tallies by operation."""
     done = 0
     tallies: dict[str, Tally] = collections.defaultdict(Tally)
-    while (begun := time.monotonic()) < end:
-        name = random.choice(names)
-        tally = tallies[name]
-        tally.begun += 1
-        try:
-            application.operations[name](tally)
-        except Exception as error:
-            tally.failures[type(error).__name__] += 1
-            messages.setdefault(type(error).__name__, str(error))
-        else:
-            now = time.monotonic()
-            done += now < end
-            tally.micros[round(float(f"{1e6 * (now - begun):.3g}"))] += 1
+    while time.monotonic() < end:
+        with trace():
+            done += sum(operate(name, tallies[name], end, messages)
+                        for name in random.choices(names, k=OPERATIONS_PER_TRACE) if time.monotonic() < end)
     return done, tallies
 
 

@@ -26,7 +26,7 @@ def _client(name: str, url: str) -> Any:
     """A resource's client takes Python's values, and threads may share it. It lasts as long as the process."""
     db = boto3.resource("dynamodb", "us-east-1", endpoint_url=url,
                         config=botocore.config.Config(max_pool_connections=THREADS_LIMIT, proxies={}))
-    return (fastpath_driver.accelerate(db, required=True) if name == "pydriver" else db).meta.client
+    return (fastpath_driver.accelerate(db, required=True) if name.startswith("pydriver") else db).meta.client
 
 
 class DynamoDb:

@@ -51,7 +51,8 @@ _METHODS = (("", "_make_request"), ("_serializer.", "serialize_to_request"), ("_
 # They replace these only in the class. Recorders such as VCR.py replace the class of connections.
 _LOWER = ("client.BaseClient._emit_api_params", "client.BaseClient._convert_to_request_dict", "endpoint.Endpoint._send_request",
           "client.BaseClient._resolve_endpoint_ruleset", "endpoint.Endpoint._do_get_response", "signers.RequestSigner.sign",
-          "serialize.JSONSerializer.serialize_to_request", "auth.SigV4Auth.add_auth", "parsers.JSONParser.parse",
+          "endpoint.Endpoint.create_request", "endpoint.Endpoint._get_response", "serialize.JSONSerializer.serialize_to_request",
+          "auth.SigV4Auth.add_auth", "parsers.JSONParser.parse",
           *(f"awsrequest.AWS{scheme}ConnectionPool.{name}" for scheme in ("HTTP", "HTTPS") for name in ("urlopen", "ConnectionCls")))
 # The driver does the work of these itself, so it cannot lie beneath their replacements.
 _NEVER_RUN = {"serialize_to_request", "get_auth_instance", "add_auth", "_send", "send", "urlopen", "ConnectionCls"}

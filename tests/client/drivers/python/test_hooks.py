@@ -67,7 +67,8 @@ class Hooks(DriverTest):
         pool = botocore.awsrequest.AWSHTTPConnectionPool
         above = [(client, "_make_api_call"), (client, "_emit_api_params"), (client, "_convert_to_request_dict"), (db, "_make_request"),
                  (client, "_resolve_endpoint_ruleset"), (endpoint, "make_request"), (endpoint, "prepare_request"),
-                 (botocore.signers.RequestSigner, "sign"), (botocore.parsers.ResponseParser, "parse")]
+                 (endpoint, "create_request"), (endpoint, "_get_response"), (botocore.signers.RequestSigner, "sign"),
+                 (botocore.parsers.ResponseParser, "parse")]
         below = [(db._endpoint.http_session, "send"), (endpoint, "_send"), (db._endpoint, "_send"), (botocore.auth.SigV4Auth, "add_auth"),
                  (botocore.serialize.JSONSerializer, "serialize_to_request"), (db._serializer, "serialize_to_request"),
                  (pool.__base__, "urlopen")]
