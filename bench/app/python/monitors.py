@@ -8,7 +8,7 @@ from typing import Any
 
 OPERATIONS_PER_TRACE = 5  # As in one request to a web application.
 
-Trace = Callable[[], contextlib.AbstractContextManager[object]]
+Trace = Callable[[], Any]  # It makes a context manager.
 
 
 def _sentry() -> Trace:
