@@ -123,6 +123,11 @@ class Hooks(DriverTest):
             self.assertRaisesRegex(NotAcceleratedError, reason, get, hooked(fast(self.server), f"{event}.dynamodb.GetItem", hook))
             self.assertEqual(self.server.requests, [])
 
+    def test_other_spellings_of_the_endpoint_are_no_change(self):
+        for url in (f"{self.server.url}/", self.server.url.replace("127.0.0.1", "LocalHost")):
+            db = hooked(fast(types.SimpleNamespace(url=url, key=self.server.key), user_agent_extra="é"), "after-call", lambda **_: None)
+            self.assertEqual(([get(db) for _ in range(2)][1].keys(), status(db).calls), ({"ResponseMetadata"}, Calls(accelerated=2)))
+
     def test_a_hook_may_choose_the_endpoint(self):
         paths = iter(("", "/other"))
         db = hooked(accelerate(sdk(self.server)), "before-endpoint-resolution",
