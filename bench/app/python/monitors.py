@@ -21,7 +21,7 @@ def _sentry() -> Trace:
 
 def _xray() -> Trace:
     xray = importlib.import_module("aws_xray_sdk.core")
-    xray.xray_recorder.configure(sampling=False, plugins=(), emitter=SimpleNamespace(send_entity=lambda entity: entity.serialize()))
+    xray.xray_recorder.configure(sampling=False, plugins=(), emitter=SimpleNamespace(send_entity=lambda _: None))
     xray.patch(["botocore"])
     return lambda: xray.xray_recorder.in_segment("request")
 
