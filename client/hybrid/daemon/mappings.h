@@ -1,13 +1,13 @@
 // The mappings of a pair while it runs: how each is bound to its tables, and what is still to be
-// copied into Fastpath or removed from it.
+// copied into Fastpath or removed from it. A MappingState decides for each mapping. This class asks
+// the stores, saves the decisions, and shares the work among the mappings.
 //
-//   mappings.cc           looks at the catalogue: stops a mapping, or begins a copy
+//   mappings.cc           looks at the catalogue, saves steps, and tells the waiting programs
 //   mappings_targets.cc   prepares the tables in Fastpath
 //   mappings_claims.cc    keeps a mapping from values that programs wrote
-//   mappings_stream.cc    binds the stream's descriptions of tables
-//   mappings_copies.cc    hands out the copies, and saves their progress
-//   mappings_drafts.cc    decides which drafts a repair doubts
 //   mappings_restores.cc  notices tables of Fastpath that were deleted or restored
+//   mappings_stream.cc    binds the stream's descriptions of tables
+//   mappings_copies.cc    hands out the copies
 //
 // Every decision is saved in Fastpath before the stream continues, so it survives a crash.
 //
@@ -31,6 +31,7 @@
 #include "absl/status/statusor.h"
 #include "client/client.h"
 #include "client/hybrid/daemon/clearances.h"
+#include "client/hybrid/daemon/mapping_state.h"
 #include "client/hybrid/daemon/open_copy.h"
 #include "client/hybrid/daemon/preparations.h"
 #include "client/hybrid/daemon/survey.h"
@@ -99,7 +100,7 @@ class Mappings {
   void NoteEarlierSearches();
   // The next three never wait for Fastpath or PostgreSQL.
   // For each mapping, the position before which a copy brings the commits. A stopped one has:
-  static constexpr Lsn kAllCommits = UINT64_MAX;
+  static constexpr Lsn kAllCommits = MappingState::kAllCommits;
   std::map<std::string, Lsn> Skipped();
   uint64_t RowsOf(const std::string& name);  // An estimate.
   size_t size() const { return entries_.size(); }
@@ -128,12 +129,7 @@ class Mappings {
   bool GivesUpSpareJob(const std::string& name, std::chrono::steady_clock::duration spent);
   // The job's rows are copied. True: end it, since its table's mappings sweep together.
   bool PutOffSweep(const Job& job);
-  enum class JobEnd : uint8_t {
-    kNormal,
-    kAborted,     // The mapping waits for a moment,
-    kFailed,      // or longer after each failure.
-    kFellBehind,  // It sweeps alone from now on.
-  };
+  using JobEnd = MappingState::JobEnd;
   void EndJob(const Job& job, JobEnd end);
   // Gives the job the current proof. Aborted: the job is out of date, or the catalogue is no longer
   // as the job's snapshot has `seen` it.
@@ -148,57 +144,11 @@ class Mappings {
 
  private:
   using Clock = std::chrono::steady_clock;
-  // A look that has found nothing that hides new rows.
-  struct CleanLook {
-    uint32_t oldest_open;
-    Lsn position;
-  };
-  struct Entry {
-    Mapping mapping;
-    MappingRecord record;
-    Survey::Finding found;
-    std::optional<Hazard> target;  // Why its table in Fastpath does not fit.
-    bool awaits_restore = false;   // That is the reason of `target`.
-    bool judged = false;           // The record has the conclusions from `found`.
-    bool skipped = false;          // The stream's changes are ignored.
-    bool absent = false;
-    bool locked = false;            // Its tables have changed, and cannot be proved yet.
-    uint32_t space = 0;             // As MappingRecord's.
-    bool claimed = false;           // It has a job.
-    std::chrono::seconds pause{0};  // After the latest failed job.
-    Clock::time_point due{};        // Of the next job, or of the next try to prepare its table.
+  using Step = MappingState::Step;
+  using Covered = absl::FunctionRef<bool(const MappingState&, size_t place)>;
 
-    std::string unready = {};  // Why its table is still being prepared.
-    Clock::time_point unready_since{};
-    bool suspended = false;    // It needs a copy, which waits for that.
-    bool unfenced = false;     // Its table had no projected row before it was prepared.
-    Names withheld = {};       // New attributes that it may not write until a search has ended.
-    Clearance clearance = {};  // The answer to its latest claims.
-
-    std::string copied_run = {};  // This copy lacks only its sweep.
-    bool sweeps_alone = false;
-    Clock::duration spare_time{};  // Spent on jobs that the spare thread gave up.
-
-    OpenCopyPtr open_copy = nullptr;
-    std::string open_run = {};  // The copy for which `open_copy` got its number.
-    Position truncated = {};    // This stream's latest TRUNCATE.
-    Lsn truncated_until = 0;    // See truncation.h.
-
-    ProofPtr suspended_by = nullptr;  // The record's gap covers it, but its fingerprint is older.
-    std::optional<CleanLook> clean_look = {};  // The stream has not reached it yet.
-    uint32_t known_before = 0;  // The seeder has had the new rows of all earlier transactions.
-
-    bool fits() const { return found.proof != nullptr && !found.problem && !target && !suspended; }
-    bool TakesKeys() const;  // While the stream skips its rows.
-    bool HasJob(Clock::time_point now) const;
-    bool Copied() const;
-    const Proof& proof() const { return *found.proof; }
-  };
-  using Covered = absl::FunctionRef<bool(const Entry&, size_t place)>;
-
-  Entry& Find(const std::string& name);
-  static std::vector<Entry> EntriesOf(const PairConfig& config, const Modes& modes);
-  bool Tolerates(size_t mapping, const Hazard& hazard);
+  MappingState& Find(const std::string& name);
+  static std::vector<MappingState> EntriesOf(const PairConfig& config, const Modes& modes);
   // Then the daemon is needed even if no mapping can be projected.
   bool FastpathLeadsAny() const { return entries_.size() < config_.mappings.size(); }
   absl::Status CheckModes() const;  // Aborted: other mappings have to run now.
@@ -211,52 +161,38 @@ class Mappings {
   // These require mutex_.
   absl::Status ReadRecords();
   absl::Status NoteLostTargets();
-  std::vector<Entry*> TakeFindings();
+  std::vector<MappingState*> TakeFindings();
   absl::Status ReadOtherPairs(bool new_pair);
-  absl::Status RefreshOtherPairs(const std::vector<Entry*>& entries);
+  absl::Status RefreshOtherPairs(const std::vector<MappingState*>& entries);
   void ResumeDrafts();
-  absl::Status PrepareTargets(std::vector<Entry*>& changed);
+  absl::Status PrepareTargets(std::vector<MappingState*>& changed);
   absl::Status PrepareTable(const std::string& table, const std::vector<api::Table>& known,
                             Clock::time_point until);
   std::vector<Claimant> ClaimantsOf(const api::Table& table) const;
   absl::Status CheckClaimsOfNewPair();
   // Removes the entries that must wait or stop. Returns their attributes that stay protected.
-  Names ClearClaims(const api::Table& table, std::vector<Entry*>& entries, Clock::time_point until);
-  absl::Status NoteFormerDrafts(const api::Table& table, Entry& entry);
-  void UseUpConsent(Entry& entry);
-  static void NoteUnready(Entry& entry, const absl::Status& why);
-  absl::Status Suspend(Entry& entry, const std::string& why, Blindness blindness);
+  Names ClearClaims(const api::Table& table, std::vector<MappingState*>& entries,
+                    Clock::time_point until);
   absl::Status NoteRestored(const std::string& table, const std::vector<api::Table>& known);
-  absl::Status NoteRetired(Entry& entry, const api::Table& restored);
-  absl::Status NoteRenamed(const std::string& name, MappingRecord& record);
-  static void RefuseTarget(Entry& entry, const absl::Status& why);
-  absl::Status Judge(Entry& entry);
-  std::string WhyCopy(const Entry& entry, const Fingerprint& now);
-  Blindness BlindnessOf(const Entry& entry);
-  void OpenGap(Entry& entry, Blindness blindness, MappingRecord& record);
-  absl::Status CloseGap(MappingRecord& record) const;
-  void AdvanceKnownRows(Entry& entry);
-  void NoteCleanLook(Entry& entry);  // Also requires look_mutex_.
+  absl::Status NoteRetired(MappingState& entry, const api::Table& restored);
+  absl::StatusOr<std::optional<MappingRecord>> NoteRenamed(const MappingState& entry);
+  absl::Status Judge(MappingState& entry);
   void SaveKnownRows();
-  absl::Status Stop(Entry& entry, const Hazard& problem);
-  // Begins a copy that has all commits up to `at`. `why` is empty for the first one.
-  // It is blind if the record has `doubts_drafts`.
-  absl::Status Copy(Entry& entry, MappingRecord record, const std::string& why, Lsn at = 0);
-  absl::Status Distrust(Entry& entry, const std::string& table, Lsn at);
-  absl::Status DoubtDrafts(Entry& entry, Lsn at);
+  absl::Status Take(MappingState& entry, Step step);  // Saves the step, and then applies it.
+  absl::Status TakeAndTell(MappingState& entry, Step step);
+  absl::Status SaveRecord(const std::string& name, Step& step);
+  absl::Status Distrust(MappingState& entry, const std::string& table, Lsn at);
   absl::Status AddKeyTakers(const Relation& relation, Lsn at, Bindings& bindings);
-  static bool SkipsRows(const Entry& entry, Lsn at);
-  BindingPtr BindKeys(const Entry& entry, Relation relation) const;
-  BindingPtr BindStream(const Entry& entry, size_t place, const Relation& relation) const;
-  std::shared_ptr<Binding> WithRetired(const Entry& entry, BoundMapping rules,
+  BindingPtr BindKeys(const MappingState& entry, Relation relation) const;
+  BindingPtr BindStream(const MappingState& entry, size_t place, const Relation& relation) const;
+  std::shared_ptr<Binding> WithRetired(const MappingState& entry, BoundMapping rules,
                                        const Relation& relation) const;
-  BindingPtr BindCopy(const Entry& entry) const;
-  void NoteOpenCopy(Entry& entry) const;
-  Job Claim(Entry& entry);
+  BindingPtr BindCopy(const MappingState& entry) const;
+  OpenCopyPtr OpenCopyOf(const MappingState& entry, uint64_t number) const;
+  Job Claim(MappingState& entry);
   std::vector<Job> FindCopy();
   std::vector<Job> FindSweeps();
-  Entry* NextForSpare();
-  absl::Status SaveTruncation(Entry& entry);  // Call it after Tell.
+  MappingState* NextForSpare();
   void Tell();  // The waiting programs, the counters and the backfill.
 
   const PairConfig config_;
@@ -273,13 +209,11 @@ class Mappings {
 
   std::mutex mutex_;
   std::condition_variable_any changed_;
-  std::vector<Entry> entries_;
+  std::vector<MappingState> entries_;
   std::shared_ptr<const TypeTable> types_;
-  Lsn looked_at_ = 0;     // The end of the log at the latest look.
+  MappingState::Stream stream_;
   uint32_t highest_ = 0;  // As Survey::highest.
-  uint32_t generation_ = 0;
-  uint32_t unbroken_since_ = 0;
-  uint32_t timeline_ = 0;
+  std::vector<OpenCopyPtr> open_copies_;
   size_t turn_ = 0;        // FindCopy looks at this entry first,
   size_t sweep_turn_ = 0;  // and FindSweeps at this one.
   // For tables with a shared sweep: its open jobs, and its beginning.

@@ -25,96 +25,90 @@ absl::Status Mappings::NoteLostTargets() {
   const auto tables = client_.ListTables().Wait();
   if (!tables.ok()) return ToStatus(tables.failure(), "list the tables");
   if (absl::Status noted = recoverable_.Note(config_.mappings, *tables); !noted.ok()) return noted;
-  for (Entry& entry : entries_) {
-    const auto table = std::ranges::find(*tables, entry.mapping.into, &api::Table::name);
-    const bool lost = entry.fits() && (table == tables->end() || table->space() != entry.space);
-    // A person or another pair has changed the setting.
-    if (entry.fits() && !lost && entry.unready.empty() &&
-        table->fresh_pair() != entry.mapping.FreshPair()) {
-      entry.judged = false;
-    }
-    if (lost || (entry.awaits_restore && recoverable_.Check(entry.mapping.into, *tables).ok())) {
-      entry.judged = false;
-    }
+  for (MappingState& entry : entries_) {
+    const auto table = std::ranges::find(*tables, entry.mapping().into, &api::Table::name);
+    if (entry.OnListed(table == tables->end() ? nullptr : &*table)) ++revision_;
+    if (entry.awaits_restore() && recoverable_.Check(entry.mapping().into, *tables).ok())
+      entry.Reconsider();
   }
   return absl::OkStatus();
 }
 
 // Attributes that the table still protects were the mapping's at the time of the backup. A program
 // may have taken over the others.
-absl::Status Mappings::NoteRetired(Entry& entry, const api::Table& restored) {
-  MappingRecord& record = entry.record;
+absl::Status Mappings::NoteRetired(MappingState& entry, const api::Table& restored) {
+  const MappingRecord& record = entry.record();
   if (record.retired.empty() || record.space == restored.space()) return absl::OkStatus();
-  const bool tells = entry.mapping.protect && !restored.protected_attributes().empty();
-  for (const std::string& name : record.retired) {
-    const bool ours = std::ranges::count(restored.protected_attributes(), name) > 0;
-    if (ours && !Has(record.led, name)) record.led.push_back(name);
-  }
+  const bool tells = entry.mapping().protect && !restored.protected_attributes().empty();
+  Names ours = record.retired;
+  std::erase_if(ours, [&](const std::string& name) {
+    return std::ranges::count(restored.protected_attributes(), name) == 0;
+  });
   if (!tells) {
     TellOfTable(
-        counters_.notices, entry.mapping,
+        counters_.notices, entry.mapping(),
         absl::StrCat(
             "is another one, and its items may have attributes that are no longer mapped (",
             absl::StrJoin(record.retired, ", "),
-            "). Unless programs write them now, run `fastpath-pair backfill ", entry.mapping.name,
+            "). Unless programs write them now, run `fastpath-pair backfill ", entry.name(),
             " --adopt --remove ATTRIBUTE`, which removes that attribute from all items of the "
             "mapping's keys, and the mapped attributes from those without a row"));
   }
-  return records_.SaveFingerprint(entry.mapping.name, record);
+  return Take(entry, entry.AlsoLead(ours));
 }
 
 absl::Status Mappings::NoteRestored(const std::string& table,
                                     const std::vector<api::Table>& known) {
   const auto there = std::ranges::find(known, table, &api::Table::name);
   bool restored = false;
-  for (Entry& entry : entries_) {
-    if (entry.mapping.into != table) continue;
-    restored |= entry.clearance.restored;
-    if (!entry.fits() || !entry.unready.empty()) continue;
-    if (entry.clearance.unadopted) {
+  for (MappingState& entry : entries_) {
+    if (entry.mapping().into != table) continue;
+    restored |= entry.clearance().restored;
+    if (!entry.fits() || !entry.ready()) continue;
+    if (entry.clearance().unadopted) {
       TellOfTable(
-          counters_.notices, entry.mapping,
+          counters_.notices, entry.mapping(),
           absl::StrCat("was restored, and may have items of deleted rows. Programs may have "
                        "written such items too, so they stay. `fastpath-pair backfill ",
-                       entry.mapping.name,
+                       entry.name(),
                        " --adopt` removes the mapped attributes from all items without a row"));
     }
     if (there != known.end()) {
       if (absl::Status noted = NoteRetired(entry, *there); !noted.ok()) return noted;
-    } else if (HasSameRules({*entry.proof().rules, entry.proof().source.rows.relation},
-                            entry.record)) {
-      TellOfTable(counters_.notices, entry.mapping,
+    } else if (HasSameRules({*entry.proof()->rules, entry.proof()->source.rows.relation},
+                            entry.record())) {
+      TellOfTable(counters_.notices, entry.mapping(),
                   "was deleted, and is made again from the rows alone. To restore it instead, set "
                   "await_restore = true in the mapping before the deletion");
     }
   }
   if (!restored || there->fence_space() != 0) return absl::OkStatus();
-  for (const Entry& entry : entries_) {
-    if (entry.mapping.into != table) continue;
+  for (const MappingState& entry : entries_) {
+    if (entry.mapping().into != table) continue;
     // A mapping that cannot be bound now has had no search, and would find the table with fences.
-    const bool unbound = !entry.record.fingerprint.shape.empty() &&
-                         (entry.found.proof == nullptr || !entry.proof().rules);
-    if (!entry.clearance.restored && !unbound) continue;
-    absl::Status noted = NoteAdoption(records_, entry.mapping.name, {.restored = true});
+    const bool unbound = !entry.record().fingerprint.shape.empty() && !entry.bound();
+    if (!entry.clearance().restored && !unbound) continue;
+    absl::Status noted = NoteAdoption(records_, entry.name(), {.restored = true});
     if (!noted.ok()) return noted;
   }
   return absl::OkStatus();
 }
 
-// A mapping that comes while one of its shape leaves is the same under another name. Its
-// drafts were written behind until now.
-absl::Status Mappings::NoteRenamed(const std::string& name, MappingRecord& record) {
+// A mapping that comes while one of its shape leaves is the same under another name. Returns the
+// record of that name.
+absl::StatusOr<std::optional<MappingRecord>> Mappings::NoteRenamed(const MappingState& entry) {
+  if (left_.empty() || !entry.MayBeRenamed()) return std::nullopt;
   const auto left = records_.ReadMappings(left_);
   if (!left.ok()) return left.status();
+  const std::string shape = FingerprintOf(*entry.proof(), stream_.timeline).shape;
   for (size_t i = 0; i < left_.size(); ++i) {
-    if ((*left)[i] && (*left)[i]->fingerprint.shape == record.fingerprint.shape) {
-      record.seeded = (*left)[i]->seeded;
-      record.generation = (*left)[i]->generation;
-      record.cause.clear();
-      return NoteAdoption(records_, name, {.former = left_[i]});
-    }
+    const std::optional<MappingRecord>& former = (*left)[i];
+    if (!former || former->fingerprint.shape != shape) continue;
+    const absl::Status noted = NoteAdoption(records_, entry.name(), {.former = left_[i]});
+    if (!noted.ok()) return noted;
+    return former;
   }
-  return absl::OkStatus();
+  return std::nullopt;
 }
 
 }  // namespace fastpath::hybrid

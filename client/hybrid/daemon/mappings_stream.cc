@@ -8,7 +8,6 @@
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/daemon/mappings.h"
 #include "client/hybrid/daemon/seeded_drafts.h"
-#include "client/hybrid/daemon/truncation.h"
 #include "client/hybrid/mapping/owners.h"
 #include "client/hybrid/workers/worker.h"
 
@@ -26,27 +25,24 @@ absl::Status NotJudged(const std::string& name) {
 
 }  // namespace
 
-bool Mappings::SkipsRows(const Entry& entry, Lsn at) {
-  return entry.skipped || LeftToCopy(entry.record, at);
-}
-
 absl::Status Mappings::MissNewRow(const std::string& name, Lsn at) {
   std::lock_guard lock(mutex_);
-  Entry& entry = Find(name);
-  return entry.judged ? DoubtDrafts(entry, at) : NotJudged(name);
+  MappingState& entry = Find(name);
+  return entry.judged() ? TakeAndTell(entry, entry.OnMissedRow(stream_, at)) : NotJudged(name);
 }
 
 absl::Status Mappings::AddKeyTakers(const Relation& relation, Lsn at, Bindings& bindings) {
-  for (Entry& entry : entries_) {
-    if (!entry.TakesKeys() || !SkipsRows(entry, at) || !entry.proof().PlaceOf(relation.id))
+  for (MappingState& entry : entries_) {
+    if (!entry.TakesKeys() || !entry.SkipsRows(at) || !entry.proof()->PlaceOf(relation.id))
       continue;
-    if (BindingPtr keys = BindKeys(entry, entry.proof().Amended(0, relation))) {
+    if (BindingPtr keys = BindKeys(entry, entry.proof()->Amended(0, relation))) {
       bindings.key_takers.push_back(
-          {std::move(keys), ReplaceableDrafts(entry.mapping, entry.record)});
-    } else if (absl::Status status = DoubtDrafts(entry, at); !status.ok()) {
+          {std::move(keys), ReplaceableDrafts(entry.mapping(), entry.record())});
+    } else if (absl::Status status = TakeAndTell(entry, entry.OnMissedRow(stream_, at));
+               !status.ok()) {
       return status;
-    } else if (at < entry.record.gap.end) {  // A later row needs a new doubt.
-      bindings.until = std::min(bindings.until, entry.record.gap.end);
+    } else if (at < entry.record().gap.end) {  // A later row needs a new doubt.
+      bindings.until = std::min(bindings.until, entry.record().gap.end);
     }
   }
   return absl::OkStatus();
@@ -56,9 +52,9 @@ absl::Status Mappings::LookIfSurprised(uint32_t table, const hybrid::Begin& tran
                                        Covered covered) {
   {
     std::lock_guard lock(mutex_);
-    const bool surprised = std::ranges::any_of(entries_, [&](const Entry& entry) {
-      if (!entry.fits() || LeftToCopy(entry.record, transaction.commit)) return false;
-      const std::optional<size_t> place = entry.proof().PlaceOf(table);
+    const bool surprised = std::ranges::any_of(entries_, [&](const MappingState& entry) {
+      if (!entry.Follows(transaction.commit)) return false;
+      const std::optional<size_t> place = entry.proof()->PlaceOf(table);
       return place && !covered(entry, *place);
     });
     if (!surprised) return absl::OkStatus();
@@ -72,32 +68,30 @@ absl::Status Mappings::LookIfSurprised(uint32_t table, const hybrid::Begin& tran
   return absl::OkStatus();
 }
 
-absl::Status Mappings::Distrust(Entry& entry, const std::string& table, Lsn at) {
-  absl::Status status =
-      Copy(entry, entry.record,
-           absl::StrCat("rows of ", table, " were written while a migration changed it"), at);
-  Tell();
-  return status;
+absl::Status Mappings::Distrust(MappingState& entry, const std::string& table, Lsn at) {
+  const std::string why =
+      absl::StrCat("rows of ", table, " were written while a migration changed it");
+  return TakeAndTell(entry, entry.CopyAgain(stream_, why, at));
 }
 
 absl::StatusOr<Mappings::Bindings> Mappings::OnRelation(const Relation& relation,
                                                         const hybrid::Begin& transaction) {
-  const auto covered = [&](const Entry& entry, size_t place) {
-    return entry.proof().Covers(place, entry.proof().Amended(place, relation));
+  const auto covered = [&](const MappingState& entry, size_t place) {
+    return entry.proof()->Covers(place, entry.proof()->Amended(place, relation));
   };
   absl::Status status = LookIfSurprised(relation.id, transaction, covered);
   if (!status.ok()) return status;
   const Lsn at = transaction.commit;
   std::lock_guard lock(mutex_);
   Bindings bindings{.until = UINT64_MAX};
-  for (Entry& entry : entries_) {
-    if (!entry.judged && !entry.absent) return NotJudged(entry.mapping.name);
+  for (MappingState& entry : entries_) {
+    if (!entry.judged() && !entry.absent()) return NotJudged(entry.name());
     const std::optional<size_t> place =
-        entry.fits() ? entry.proof().PlaceOf(relation.id) : std::nullopt;
+        entry.fits() ? entry.proof()->PlaceOf(relation.id) : std::nullopt;
     if (!place) continue;
-    if (!LeftToCopy(entry.record, at)) {
+    if (entry.Follows(at)) {
       BindingPtr binding = covered(entry, *place)
-                               ? BindStream(entry, *place, entry.proof().Amended(*place, relation))
+                               ? BindStream(entry, *place, entry.proof()->Amended(*place, relation))
                                : nullptr;
       if (binding != nullptr) {
         bindings.list.push_back(std::move(binding));
@@ -106,7 +100,7 @@ absl::StatusOr<Mappings::Bindings> Mappings::OnRelation(const Relation& relation
       status = Distrust(entry, absl::StrCat(relation.schema, ".", relation.name), at);
       if (!status.ok()) return status;
     }
-    bindings.until = std::min(bindings.until, entry.record.shape_at);
+    bindings.until = std::min(bindings.until, entry.record().shape_at);
   }
   status = AddKeyTakers(relation, at, bindings);
   if (!status.ok()) return status;
@@ -116,67 +110,47 @@ absl::StatusOr<Mappings::Bindings> Mappings::OnRelation(const Relation& relation
 
 absl::Status Mappings::OnPartition(uint32_t table, const Relation& partition,
                                    const hybrid::Begin& transaction) {
-  const auto covered = [&](const Entry& entry, size_t place) {
-    const Proof& proof = entry.proof();
+  const auto covered = [&](const MappingState& entry, size_t place) {
+    const Proof& proof = *entry.proof();
     return proof.CoversPartition(place, partition) &&
            !proof.MayHaveAttached(place, partition.id, transaction.transaction, highest_);
   };
   absl::Status status = LookIfSurprised(table, transaction, covered);
   std::lock_guard lock(mutex_);
-  for (Entry& entry : entries_) {
+  for (MappingState& entry : entries_) {
     if (!status.ok()) break;
-    if (!entry.judged && !entry.absent) return NotJudged(entry.mapping.name);
-    if (!entry.fits() || LeftToCopy(entry.record, transaction.commit)) continue;
-    const std::optional<size_t> place = entry.proof().PlaceOf(table);
+    if (!entry.judged() && !entry.absent()) return NotJudged(entry.name());
+    if (!entry.Follows(transaction.commit)) continue;
+    const std::optional<size_t> place = entry.proof()->PlaceOf(table);
     if (!place || covered(entry, *place)) continue;
     status =
         Distrust(entry, absl::StrCat(partition.schema, ".", partition.name), transaction.commit);
   }
-  for (Entry& entry : entries_) {  // The partition's own identity may hide a changed key.
-    if (!status.ok() || !entry.TakesKeys() || !SkipsRows(entry, transaction.commit)) continue;
-    if (entry.proof().PlaceOf(table) && BindKeys(entry, partition) == nullptr)
-      status = DoubtDrafts(entry, transaction.commit);
+  for (MappingState& entry : entries_) {  // The partition's own identity may hide a changed key.
+    if (!status.ok() || !entry.TakesKeys() || !entry.SkipsRows(transaction.commit)) continue;
+    if (entry.proof()->PlaceOf(table) && BindKeys(entry, partition) == nullptr)
+      status = TakeAndTell(entry, entry.OnMissedRow(stream_, transaction.commit));
   }
   return status;
 }
 
 absl::Status Mappings::OnTruncate(const std::string& name, const Position& position) {
   std::lock_guard lock(mutex_);
-  Entry& entry = Find(name);
-  if (!entry.judged) return NotJudged(name);
-  entry.truncated_until = kUntilSwept;
-  const TruncateStep step =
-      StepAtTruncate(entry.record, entry.fits(), entry.mapping.query.has_value(), position.commit);
-  absl::Status status;
-  if (step == TruncateStep::kCopy) {
-    status = Copy(entry, entry.record, "a table of its query was truncated", position.commit);
-  } else if (step == TruncateStep::kSweep) {
-    status = records_.WantSweep(name, position);
-    entry.record = WithSweep(entry.record, position);
-    entry.truncated = position;
-    entry.open_copy = nullptr;
-  }
+  MappingState& entry = Find(name);
+  if (!entry.judged()) return NotJudged(name);
+  const absl::Status status = Take(entry, entry.OnTruncate(stream_, position));
   Tell();
-  return status.ok() ? SaveTruncation(entry) : status;
-}
-
-absl::Status Mappings::SaveTruncation(Entry& entry) {
-  if (!entry.mapping.EndsDrafts() ||
-      entry.truncated_until == entry.record.TruncatedUntilIn(generation_))
-    return absl::OkStatus();
-  const Position until{generation_, entry.truncated_until};
-  absl::Status status = records_.SaveTruncatedUntil(entry.mapping.name, until);
-  if (status.ok()) entry.record.truncated_until = until;
-  return status;
+  return status.ok() ? Take(entry, entry.SaveTruncation(stream_)) : status;
 }
 
 absl::StatusOr<bool> Mappings::CopyAgain(const std::string& name, const std::string& why, Lsn at) {
   std::lock_guard lock(mutex_);
-  Entry& entry = Find(name);
-  if (entry.absent) return false;
-  if (!entry.judged) return NotJudged(name);
-  if (SkipsRows(entry, at)) return true;
-  if (absl::Status status = Copy(entry, entry.record, why, at); !status.ok()) return status;
+  MappingState& entry = Find(name);
+  if (entry.absent()) return false;
+  if (!entry.judged()) return NotJudged(name);
+  if (entry.SkipsRows(at)) return true;
+  const absl::Status status = Take(entry, entry.CopyAgain(stream_, why, at));
+  if (!status.ok()) return status;
   Tell();
   return true;
 }
@@ -188,9 +162,9 @@ std::map<std::string, Lsn> Mappings::Skipped() {
 
 void Mappings::NoteEarlierSearches() {
   std::lock_guard lock(mutex_);
-  for (const Entry& entry : entries_) {
-    if (!entry.mapping.query) continue;
-    waiting_.LookedAhead(entry.mapping.name, {.end = looked_at_, .depth = 1});
+  for (const MappingState& entry : entries_) {
+    if (!entry.mapping().query) continue;
+    waiting_.LookedAhead(entry.name(), {.end = stream_.looked_at, .depth = 1});
   }
 }
 
@@ -200,21 +174,22 @@ uint64_t Mappings::RowsOf(const std::string& name) {
 }
 
 // Null: rows of this description do not tell their keys.
-BindingPtr Mappings::BindKeys(const Entry& entry, Relation relation) const {
+BindingPtr Mappings::BindKeys(const MappingState& entry, Relation relation) const {
   // A published table without a replica identity takes only INSERTs, which have all columns.
   if (std::ranges::none_of(relation.columns, &Column::key)) {
     relation.identity = 'f';
     for (Column& column : relation.columns) column.key = true;
   }
-  absl::StatusOr<BoundMapping> rules = hybrid::Bind(OnlyKeyOf(entry.mapping), relation, *types_);
+  absl::StatusOr<BoundMapping> rules = hybrid::Bind(OnlyKeyOf(entry.mapping()), relation, *types_);
   return rules.ok() ? std::make_shared<Binding>(Binding{*std::move(rules), relation}) : nullptr;
 }
 
 // Null: the rules do not fit the description.
-BindingPtr Mappings::BindStream(const Entry& entry, size_t place, const Relation& relation) const {
-  const Proof& proof = entry.proof();
-  if (entry.mapping.query) return WithRetired(entry, *proof.rules, relation);
-  Mapping mapping = entry.mapping;
+BindingPtr Mappings::BindStream(const MappingState& entry, size_t place,
+                                const Relation& relation) const {
+  const Proof& proof = *entry.proof();
+  if (entry.mapping().query) return WithRetired(entry, *proof.rules, relation);
+  Mapping mapping = entry.mapping();
   const auto sent = [&](const std::string& name) {
     return std::ranges::count(relation.columns, name, &Column::name) > 0;
   };
@@ -224,7 +199,7 @@ BindingPtr Mappings::BindStream(const Entry& entry, size_t place, const Relation
   }
   // Such a column stays out even if it had a harmless type for a while.
   for (const std::string& name : proof.rules->left_secrets()) mapping.leave.push_back(name);
-  mapping.leave.insert(mapping.leave.end(), entry.withheld.begin(), entry.withheld.end());
+  mapping.leave.insert(mapping.leave.end(), entry.withheld().begin(), entry.withheld().end());
   std::erase_if(mapping.leave, [&](const std::string& name) { return !sent(name); });
   Relation named = relation;  // Rows are read again under the table's present name.
   named.schema = mapping.schema;
@@ -233,28 +208,29 @@ BindingPtr Mappings::BindStream(const Entry& entry, size_t place, const Relation
   if (!rules.ok()) return nullptr;
   const std::shared_ptr<Binding> binding = WithRetired(entry, *std::move(rules), named);
   for (size_t i = 0; i < named.columns.size(); ++i) {
-    if (Has(entry.withheld, named.columns[i].name)) binding->withheld.push_back(i);
+    if (Has(entry.withheld(), named.columns[i].name)) binding->withheld.push_back(i);
   }
   return binding;
 }
 
 // Attributes that the mapping owned under older rules are removed with its next rows, unless
 // another mapping of the same items owns them now.
-std::shared_ptr<Binding> Mappings::WithRetired(const Entry& entry, BoundMapping rules,
+std::shared_ptr<Binding> Mappings::WithRetired(const MappingState& entry, BoundMapping rules,
                                                const Relation& relation) const {
-  std::vector<std::string> retired = entry.record.led;
+  std::vector<std::string> retired = entry.record().led;
   std::erase_if(retired, [&](const std::string& name) { return Has(rules.owned(), name); });
   // A sweep also reaches the items under the mapping's former keys.
-  const bool same_keys = !entry.record.prefixes.empty();
-  for (const Entry& other : entries_) {
+  const bool same_keys = !entry.record().prefixes.empty();
+  for (const MappingState& other : entries_) {
     if (retired.empty()) break;
-    if (&other == &entry || !other.fits() || other.mapping.into != entry.mapping.into) continue;
-    if (same_keys && !CanMeet(entry.mapping, other.mapping)) continue;
-    std::erase_if(retired,
-                  [&](const std::string& name) { return Has(other.proof().rules->owned(), name); });
+    if (&other == &entry || !other.fits() || other.mapping().into != entry.mapping().into) continue;
+    if (same_keys && !CanMeet(entry.mapping(), other.mapping())) continue;
+    std::erase_if(
+        retired, [&](const std::string& name) { return Has(other.proof()->rules->owned(), name); });
   }
   rules.Retire(retired);
-  return std::make_shared<Binding>(Binding{std::move(rules), relation, entry.proof().source.plan});
+  return std::make_shared<Binding>(
+      Binding{std::move(rules), relation, entry.proof()->source.plan, {}, entry.table_has_ttl()});
 }
 
 }  // namespace fastpath::hybrid

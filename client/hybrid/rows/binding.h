@@ -21,6 +21,7 @@ struct Binding {
   std::shared_ptr<const JoinPlan> plan = nullptr;  // Only of a query.
   // New columns that the mapping leaves out for now, as places in the relation.
   std::vector<size_t> withheld = {};
+  bool table_has_ttl = false;  // Another mapping or a person may have set it.
 
   const std::string& name() const { return mapping.mapping().name; }
   // Whether the changed row has a value in such a column.

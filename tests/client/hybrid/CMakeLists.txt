@@ -5,6 +5,7 @@ foreach(suite pieces progress start compare wait http position pgoutput values p
   fastpath_test(hybrid_${suite} ${suite}_test.cc)
 endforeach()
 fastpath_test(hybrid_clone_rule clone_rule_test.cc)
+fastpath_test(hybrid_mapping_state mapping_state_test.cc)
 
 add_executable(hybrid_own_writes own_writes.cc)
 target_link_libraries(hybrid_own_writes PRIVATE fastpath_hybrid)

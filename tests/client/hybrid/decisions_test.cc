@@ -15,23 +15,10 @@
 #include "client/hybrid/state/left_columns.h"
 #include "client/hybrid/write_behind/draft_rules.h"
 #include "partition/requests/aside_hashes.h"
+#include "tests/client/hybrid/sequences.h"
 
 namespace fastpath::hybrid {
 namespace {
-
-// An event is a letter. Model::On returns false if it cannot happen now.
-template <class Model>
-void TryAllSequences(const Model& model, std::string_view events, size_t length,
-                     const std::string& past = "") {
-  if (past.size() == length) return;
-  for (const char event : events) {
-    if (testing::Test::HasFailure()) return;
-    Model next = model;
-    const bool happened = next.On(event);
-    ASSERT_FALSE(testing::Test::HasFailure()) << "after " << past << event;
-    if (happened) TryAllSequences(next, events, length, past + event);
-  }
-}
 
 struct LeftColumnModel {
   LeftColumnModel() {
