@@ -54,19 +54,23 @@ bool Relevance::Matters(const BindingPtr& binding, const RowChange& change) {
   if (table == tables.end() || !table->read || !std::ranges::all_of(*table->read, sent))
     return true;
   const bool root = table == tables.begin();
+  const Mapping& mapping = binding->mapping.mapping();
+  const bool expires = binding->table_has_ttl || !mapping.ttl_attribute().empty();
+  if (root && (!mapping.protect || expires)) return true;
   const bool keyed = relation.identity != 'f' && !table->partitioned;
-  if (!root && keyed && Repeats(binding, *table, change)) return false;
+  if (keyed && Repeats(binding, *table, root, change)) return false;
   if (change.kind != RowChange::Kind::kUpdate || (root && !ChangesAValue(change))) return true;
   return !KeepsAllRead(*binding, *table, change);
 }
 
 // The entry of a deleted row can stay: the next row with its key replaces it on arrival. A large
 // value that is left out hashes as such, and is unchanged by definition.
-bool Relevance::Repeats(const BindingPtr& binding, const JoinPlan::Table& table,
+bool Relevance::Repeats(const BindingPtr& binding, const JoinPlan::Table& table, bool root,
                         const RowChange& change) {
   if (change.kind == RowChange::Kind::kDelete) return false;
   std::string key;
   std::string values;
+  uint64_t unread = 0;
   for (size_t i = 0; i < change.now.size(); ++i) {
     const Column& column = binding->relation.columns[i];
     const Datum& datum = change.now[i];
@@ -74,9 +78,14 @@ bool Relevance::Repeats(const BindingPtr& binding, const JoinPlan::Table& table,
       rows_.erase(binding);  // Any entry may be this row's.
       return false;
     }
-    if (!column.key && !Has(*table.read, column.name)) continue;
-    absl::StrAppend(column.key ? &key : &values, static_cast<int>(datum.kind), datum.text.size(),
-                    ":", datum.text);
+    if (column.key || Has(*table.read, column.name)) {
+      absl::StrAppend(column.key ? &key : &values, static_cast<int>(datum.kind), datum.text.size(),
+                      ":", datum.text);
+    } else if (root) {
+      // Two rows show a change only if they leave out the same large values.
+      values += datum.kind == Datum::Kind::kUnchanged ? "u" : "s";
+      unread = model::XxHash64(datum.text, unread + static_cast<uint64_t>(datum.kind));
+    }
   }
   if (weight_ >= kRememberedRowsLimit) *this = {};
   const auto hash = [](const std::string& text) {
@@ -86,8 +95,9 @@ bool Relevance::Repeats(const BindingPtr& binding, const JoinPlan::Table& table,
   if (rows.empty()) weight_ += kRowsPerBinding;
   const auto [row, is_new] = rows.try_emplace(hash(key));
   if (is_new) ++weight_;
-  const Hash before = std::exchange(row->second, hash(values));
-  return !is_new && before == row->second && change.kind == RowChange::Kind::kUpdate && !change.old;
+  const Values before = std::exchange(row->second, {hash(values), unread});
+  if (is_new || before.read != row->second.read || (root && before.unread == unread)) return false;
+  return change.kind == RowChange::Kind::kUpdate && !change.old;
 }
 
 }  // namespace fastpath::hybrid

@@ -302,13 +302,23 @@ class JoinRelevance : public ::testing::Test {
  protected:
   using Kind = RowChange::Kind;
 
-  void Follow(size_t table, bool partitioned = false) {
+  void Follow(size_t table, bool partitioned = false, const std::string& rules = "protect = true") {
     JoinPlan plan =
         Plan(kCards, {OrdersSource(), Accounts(), Regions(), Lines()}, {"id", "name", "count"});
     Relation relation = plan.tables[table].relation;
     plan.tables[table].read = {relation.columns[0].name, relation.columns[1].name};
     plan.tables[table].partitioned = partitioned;
-    binding_ = std::make_shared<Binding>(Binding{{}, relation, std::make_shared<JoinPlan>(plan)});
+    const absl::StatusOr<PairConfig> config = ParsePairConfig(
+        "[postgres]\nurl = ''\n[[mapping]]\nname = 'cards'\nfrom = 'orders'\n"
+        "key = { id = '{id}' }\n" +
+            rules,
+        "f");
+    ASSERT_TRUE(config.ok()) << config.status();
+    const absl::StatusOr<BoundMapping> bound =
+        Bind(config->mappings[0], plan.tables[0].relation, TypeTable());
+    ASSERT_TRUE(bound.ok()) << bound.status();
+    binding_ =
+        std::make_shared<Binding>(Binding{*bound, relation, std::make_shared<JoinPlan>(plan)});
   }
   bool Matters(const Row& now, const std::optional<Row>& old = {}, Kind kind = Kind::kUpdate) {
     return relevance_.Matters(binding_, {kind, binding_->relation.id, old, false, now});
@@ -340,6 +350,32 @@ TEST_F(JoinRelevance, AnOldNullOfAPartitionMayBeAnUnsentValue) {
     EXPECT_EQ(Matters(TextRow({nullptr, "7", "b"}), TextRow({nullptr, "7", "a"})), partitioned);
   }
   EXPECT_TRUE(Matters(TextRow({"1", "7", "b"})));
+}
+
+TEST_F(JoinRelevance, ARootNeedsNoQueryIfOnlyAnUnreadColumnHasChanged) {
+  Follow(0);
+  EXPECT_TRUE(Matters(TextRow({"1", "7", "a"})));
+  EXPECT_FALSE(Matters(TextRow({"1", "7", "b"})));
+  EXPECT_TRUE(Matters(TextRow({"1", "7", "b"})));
+  EXPECT_FALSE(Matters(TextRow({"1", "7", ""})));
+  EXPECT_FALSE(Matters(TextRow({"1", "7", nullptr})));
+  EXPECT_TRUE(Matters(TextRow({"1", "8", "c"})));
+  EXPECT_TRUE(Matters(TextRow({"1", "8", "?"})));  // The large value is still "c".
+  EXPECT_TRUE(Matters(TextRow({"1", "8", "?"})));
+  EXPECT_TRUE(Matters(TextRow({"1", "8", "c"})));
+  EXPECT_TRUE(Matters(TextRow({"1", "8", "d"}), {}, Kind::kInsert));
+  EXPECT_TRUE(Matters(TextRow({"1", "8", "e"}), TextRow({"2", nullptr, nullptr})));
+}
+
+TEST_F(JoinRelevance, EveryUpdateOfARootBringsBackAnItemThatCanBeGone) {
+  for (const char* const rules : {"", "protect = true\nttl = { attribute = 'until' }",
+                                  "protect = true\nttl = { attribute = 'until', column = 'id' }"}) {
+    Follow(0, /*partitioned=*/false, rules);
+    ASSERT_FALSE(HasFatalFailure());
+    EXPECT_TRUE(Matters(TextRow({"1", "7", "a"})));
+    EXPECT_TRUE(Matters(TextRow({"1", "7", "b"})));
+    EXPECT_TRUE(Matters(TextRow({"1", "7", "c"}), TextRow({"1", "7", "b"})));
+  }
 }
 
 TEST_F(JoinRelevance, TouchingARootWritesItsItemAgain) {

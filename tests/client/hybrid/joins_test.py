@@ -180,6 +180,43 @@ query = '''{self.query}
             self.equal()
         self.assertEqual(self.sql("SELECT last_value FROM {s}.runs"), "10")
 
+    def test_an_unread_column_of_a_protected_root_runs_no_query(self):
+        self.sql(TABLES + """; ALTER TABLE {s}.orders ADD seen int; CREATE SEQUENCE {s}.runs;
+            CREATE FUNCTION {s}.counted(total numeric) RETURNS numeric IMMUTABLE LANGUAGE plpgsql AS $$ BEGIN
+                PERFORM nextval('{s}.runs') WHERE current_setting('application_name') = 'fastpath-pair' AND total = 0;
+                RETURN total;
+            END $$""")
+        self.run_pair("SELECT o.id, {s}.counted(o.total), a.name FROM {s}.orders o JOIN {s}.accounts a ON a.id = o.account_id",
+                      more="protect = true\n[verify]\nrows_per_second = 0")
+        self.wait_until_live()
+
+        def runs():
+            return int(self.sql("SELECT last_value FROM {s}.runs"))
+
+        for change, wanted in (("total = 0", 1), ("seen = 1", 1), ("seen = 2", 1), ("seen = 2", 2), ("seen = 3, account_id = 5", 3)):
+            self.sql(f"UPDATE {{s}}.orders SET {change} WHERE id = 1")
+            self.sql("UPDATE {s}.orders SET total = total + 1 WHERE id = 2")  # Its item shows that the daemon has come so far.
+            self.equal()
+            pair.eventually("the query has run", lambda wanted=wanted: runs() >= wanted)
+            self.assertEqual(runs(), wanted, change)
+        _world.fastpath.do("table", "update", self.name, "--ttl", "until")
+
+        def update_runs_the_query():
+            self.sql("UPDATE {s}.orders SET seen = seen + 1 WHERE id = 1")
+            return runs() > 10  # More than new bindings could explain.
+
+        pair.eventually("items that can expire are written again", update_runs_the_query)
+
+    def test_any_update_of_a_root_brings_an_unprotected_item_back(self):
+        self.sql(TABLES + "; ALTER TABLE {s}.orders ADD seen int")
+        self.run_pair(more="[verify]\nrows_per_second = 0")
+        self.wait_until_live()
+        for seen, identity in enumerate(("DEFAULT", "DEFAULT", "FULL")):
+            self.sql(f"ALTER TABLE {{s}}.orders REPLICA IDENTITY {identity}")
+            _world.fastpath.do("item", "delete", self.name, "--key", "1")
+            self.sql(f"UPDATE {{s}}.orders SET seen = {seen} WHERE id = 1")
+            self.equal()
+
     def test_new_doubts_only_warn_a_running_query(self):
         self.sql("""CREATE TABLE {s}.bids (id int PRIMARY KEY, at timestamptz); INSERT INTO {s}.bids VALUES (1, '2024-01-02 02:00+00');
             CREATE FUNCTION score({s}.bids) RETURNS int IMMUTABLE LANGUAGE sql AS 'SELECT 1'""")
