@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <map>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -14,6 +15,7 @@ namespace fastpath::hybrid {
 namespace {
 
 constexpr std::chrono::seconds kTurnLength{2};
+constexpr std::chrono::seconds kBudgetTurnLength{1};  // One page of rows at the default rate.
 // Each turn reads the catalogue, which the rate does not count.
 constexpr std::chrono::milliseconds kShortestTurn{100};
 constexpr std::chrono::milliseconds kLookForTurnsEvery{500};
@@ -107,10 +109,12 @@ bool BackgroundVerifier::TakeTurns(const std::stop_token& stop) {
   for (size_t i = 0; i < entries_.size() && !stop.stop_requested(); ++i) {
     const std::optional<MappingRecord>& record = (*records)[i];
     if (!CanBeVerified(record) || !FindRound(entries_[i], *record).ok()) continue;
+    if (entries_[i].rows == 0) entries_[i].rows = record->rows;
     if (IsDue(entries_[i])) due.push_back(i);
   }
   std::ranges::stable_sort(due, {}, [&](size_t i) { return entries_[i].round->turn_us; });
   for (const size_t i : due) {
+    if (!IsDue(entries_[i])) continue;  // An earlier turn has used up the budget.
     const auto begun = Clock::now();
     const absl::Status status = TakeTurn(entries_[i], *(*records)[i]);
     if (!status.ok() && !stop.stop_requested()) {
@@ -130,6 +134,7 @@ absl::Status BackgroundVerifier::FindRound(Entry& entry, const MappingRecord& re
         ReadRound(client_, records_.pair(), entry.mapping);
     if (!saved.ok()) return saved.status();
     entry.round = *std::move(saved);
+    entry.found_s = static_cast<uint64_t>(NowS());
   }
   if (entry.round && entry.round->run == record.run) return absl::OkStatus();
   // If a command or an older daemon has verified this copy, the first round begins after a pause.
@@ -137,27 +142,53 @@ absl::Status BackgroundVerifier::FindRound(Entry& entry, const MappingRecord& re
                  .ended_s = record.verified_s == 0 ? 0 : static_cast<uint64_t>(NowS()),
                  .verified_s = record.verified_s};
   entry.not_before = {};
+  entry.found_s = static_cast<uint64_t>(NowS());
   return SaveRound(client_, records_.pair(), entry.mapping, *entry.round);
 }
 
 bool BackgroundVerifier::IsDue(const Entry& entry) const {
   if (Clock::now() < entry.not_before) return false;
+  if (KeepsBudget(entry) && !budget_.Allows(Clock::now())) return false;
   const auto now_s = static_cast<uint64_t>(NowS());
   const VerifyRound& round = *entry.round;
   const bool pausing = now_s >= round.ended_s && now_s < round.ended_s + options_.pause_seconds;
   return !pausing || !round.place.order.empty();
 }
 
+// The estimates may be far too low, for example if programs keep items in the same table. So a late
+// round goes on at the full rate.
+bool BackgroundVerifier::KeepsBudget(const Entry& entry) const {
+  const uint64_t since_s = entry.round->ended_s != 0 ? entry.round->ended_s : entry.found_s;
+  const std::chrono::seconds age(NowS() - static_cast<int64_t>(since_s));
+  return !options_.names_rate && age < VerifyBudget::kRoundLimit;
+}
+
+// Each mapping scans all items of its table, also those of other mappings.
+uint64_t BackgroundVerifier::RoundSize() const {
+  std::map<std::string, uint64_t> items;
+  for (const Entry& entry : entries_) items[entry.mapping.into] += entry.rows;
+  uint64_t size = 0;
+  for (const Entry& entry : entries_) size += entry.rows + items[entry.mapping.into];
+  return size;
+}
+
 absl::Status BackgroundVerifier::TakeTurn(Entry& entry, const MappingRecord& record) {
   const Mapping& mapping = entry.mapping;
   const auto begun = Clock::now();
-  VerifyTurn turn{record, entry.round->place, options_.repair || mapping.protect, kTurnLength};
+  const bool budgeted = KeepsBudget(entry);
+  VerifyTurn turn{record, entry.round->place, options_.repair || mapping.protect,
+                  budgeted ? kBudgetTurnLength : kTurnLength};
   Found found;
   absl::Status status = verifier_.RunTurn(mapping, turn, [&](const Finding& finding) {
     found.Add(mapping, finding);
     if (finding.repaired) ++counters_.repaired;
   });
-  entry.not_before = begun + std::min<Clock::duration>(kRestPerSlowRead * turn.slow, kRestLimit);
+  const VerifyCost& cost = turn.cost;
+  entry.not_before = begun + std::min<Clock::duration>(kRestPerSlowRead * cost.slow, kRestLimit);
+  entry.rows = std::max({cost.table_rows, turn.place.rows, record.rows});
+  // A failure has a pause of its own. Damage seldom comes alone, so a repair is free.
+  if (budgeted && status.ok() && found.repaired == 0)
+    budget_.Charge(begun, Clock::now() - begun - cost.paused, cost.seen, RoundSize());
   entry.round->turn_us = static_cast<uint64_t>(NowUs());
   if (status.ok() || found.left > 0)
     status.Update(Save(entry, found, status.ok() ? &turn.place : nullptr));

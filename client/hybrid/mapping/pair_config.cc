@@ -213,6 +213,7 @@ absl::StatusOr<PairConfig> ParsePairConfig(std::string_view text, const std::str
                  {"sql", Section(file, "[sql]", sql)},
                  {"mapping", TakeMappings(file, config.mappings)}});
   if (!taken.ok()) return taken;
+  config.verify.names_rate = (*table)["verify"]["rows_per_second"].is_integer();
   for (Mapping& mapping : config.mappings) mapping.pair = config.postgres.slot;
   if (config.sql.url.empty()) {  // The password of [postgres] is only for its own server.
     config.sql.url = config.postgres.url;

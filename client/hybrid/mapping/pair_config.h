@@ -118,6 +118,7 @@ struct PairConfig {
     uint64_t rows_per_second = 1000;  // Rows and items of all mappings together. 0: it is off.
     uint64_t pause_seconds = 30;      // Between two rounds of one mapping.
     bool repair = false;              // Also repairs mappings that are not protected.
+    bool names_rate = false;  // The file sets the rate. Otherwise a budget of time applies too.
 
     bool operator==(const Verify&) const = default;
   };

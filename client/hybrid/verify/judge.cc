@@ -430,6 +430,7 @@ absl::StatusOr<bool> VerifyJudge::RemoveDrafts(const client::Key& key, uint64_t 
 }
 
 absl::Status VerifyJudge::Pause(milliseconds pause) const {
+  paused_ += pause;
   return SleepFor(pause, options_.postgres.stop_token) ? absl::OkStatus() : StoppedError();
 }
 

@@ -82,6 +82,7 @@ class VerifyJudge {
   bool gave_way() const { return gave_way_; }
   // Rows that changed at every look.
   uint64_t undecided() const { return undecided_; }
+  std::chrono::milliseconds paused() const { return paused_; }
 
  private:
   struct Suspect {
@@ -135,6 +136,7 @@ class VerifyJudge {
   std::vector<std::string> untaken_;
   bool gave_way_ = false;
   uint64_t undecided_ = 0;
+  mutable std::chrono::milliseconds paused_{};
 };
 
 }  // namespace fastpath::hybrid

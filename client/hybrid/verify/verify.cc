@@ -130,19 +130,18 @@ struct Verifier::Pass {
   absl::flat_hash_set<uint64_t> told = {};  // Hashes of keys.
   uint64_t unfit_rows = 0;
   std::optional<uint64_t> strays = {};    // As for VerifyReport. Nothing: they are not counted.
-  uint64_t seen = 0;                      // Rows and items.
   std::optional<Throttle> throttle = {};  // Persist makes it.
-  Clock::duration slow = {};
+  VerifyCost cost = {};
 
   // A second attempt may judge a key again, and a shared key is found through each of its rows.
   void TellOnce(const Finding& finding) {
     if (told.insert(model::XxHash64(KeyBytes(finding.item), 0)).second) tell(finding);
   }
   void NoteRead(Clock::time_point asked) {
-    if (const auto took = Clock::now() - asked; took > kSlowRead) slow += took;
+    if (const auto took = Clock::now() - asked; took > kSlowRead) cost.slow += took;
   }
   // Every pass makes some progress, however long it took to begin.
-  bool over() const { return seen > 0 && Clock::now() >= until; }
+  bool over() const { return cost.seen > 0 && Clock::now() >= until; }
 };
 
 struct Verifier::Work {
@@ -183,6 +182,7 @@ absl::Status Verifier::Attempt(Pass& pass, Comparison compare, bool& again) {
   if (!source.ok()) return failed(source.status());
   const absl::StatusOr<BindingPtr> binding = BindTable(looks, client_, pass.mapping, source->rows);
   if (!binding.ok()) return failed(binding.status());
+  pass.cost.table_rows = source->rows.rows;
   const KeyReader keys(*binding);
   if (std::string order = OrderOf(source->rows, keys, *view); order != pass.place.order) {
     pass.place = {.order = std::move(order)};
@@ -199,6 +199,7 @@ absl::Status Verifier::Attempt(Pass& pass, Comparison compare, bool& again) {
       pass, *view, source->rows, (*binding)->mapping, reader, judge, {client_, pass.mapping.name}};
   const absl::Status status = compare(work);
   pass.totals.undecided += judge.undecided();
+  pass.cost.paused += judge.paused();
   again = judge.gave_way();
   return status.ok() ? status : failed(status);
 }
@@ -207,7 +208,7 @@ absl::Status Verifier::Persist(Pass& pass, Comparison compare) {
   pass.throttle.emplace(options_.rows_per_second, /*burst=*/Clock::duration::max());
   for (int fruitless = 1;; ++fruitless) {
     if (absl::Status status = Connect(); !status.ok()) return status;
-    const uint64_t seen = pass.seen;
+    const uint64_t seen = pass.cost.seen;
     const std::string order = pass.place.order;
     bool again = false;
     absl::Status status = Attempt(pass, compare, again);
@@ -215,7 +216,7 @@ absl::Status Verifier::Persist(Pass& pass, Comparison compare) {
     again |= links_->rows_way.gave_way() || links_->looks_way.gave_way();
     Disconnect();
     if (!again || absl::IsCancelled(status)) return status;
-    if (pass.seen > seen && pass.place.order == order) fruitless = 0;
+    if (pass.cost.seen > seen && pass.place.order == order) fruitless = 0;
     if (fruitless == kFruitlessAttemptsLimit) {
       return absl::UnavailableError(
           absl::StrCat("the tables of mapping ", pass.mapping.name,
@@ -263,7 +264,7 @@ absl::Status Verifier::RunTurn(const Mapping& mapping, VerifyTurn& turn, Tell te
             .copy = turn.copy,
             .place = turn.place};
   absl::Status status = Persist(pass, [&](Work& work) { return CompareAll(work); });
-  turn.slow = pass.slow;
+  turn.cost = pass.cost;
   if (status.ok()) turn.place = std::move(pass.place);
   return status;
 }
@@ -339,10 +340,12 @@ size_t Verifier::PageSize(size_t limit) const {
   return options_.rows_per_second == 0 ? limit : std::min<size_t>(limit, options_.rows_per_second);
 }
 
-absl::Status Verifier::EndPiece(Work& work, size_t rows) {
-  work.pass.seen += rows;
+absl::Status Verifier::EndPiece(Work& work, size_t rows, bool in_page) {
+  work.pass.cost.seen += rows;
   const Clock::time_point due = work.pass.throttle->Charge(rows);
   if (absl::Status status = SettleSome(work, kManySuspects); !status.ok()) return status;
+  if (in_page && work.pass.until != Clock::time_point::max()) return absl::OkStatus();
+  work.pass.cost.paused += std::max(due - Clock::now(), Clock::duration::zero());
   return SleepUntil(due, options_.postgres.stop_token) ? absl::OkStatus() : StoppedError();
 }
 
@@ -366,7 +369,7 @@ absl::Status Verifier::CompareRows(Work& work) {
     pass.place.rows += size;
     pass.place.last = pages.last();
     pass.place.rows_done = pages.done();
-    status = EndPiece(work, size);
+    status = EndPiece(work, size, pages.in_page());
     if (!status.ok()) return status;
   }
   return absl::OkStatus();

@@ -54,14 +54,22 @@ struct VerifyPlace {
   uint64_t rows = 0;  // Read so far.
 };
 
+struct VerifyCost {
+  // The time of reads that PostgreSQL answered slowly, for example without an index.
+  std::chrono::steady_clock::duration slow{};
+  // The time of its pauses. For all other time it has used a store, or waited for one.
+  std::chrono::steady_clock::duration paused{};
+  uint64_t seen = 0;        // Rows and items.
+  uint64_t table_rows = 0;  // PostgreSQL's estimate.
+};
+
 // A part of a comparison, for a caller that takes turns between mappings.
 struct VerifyTurn {
   MappingRecord copy;  // The turn fails if another copy has begun.
   VerifyPlace place;   // After a turn without an error, everything before it is judged.
   bool repair = false;
   std::chrono::milliseconds length{};  // After this time it begins no other page.
-  // A result: the time of reads that PostgreSQL answered slowly, for example without an index.
-  std::chrono::steady_clock::duration slow{};
+  VerifyCost cost = {};                // A result, also after an error.
 };
 
 class Verifier {
@@ -129,7 +137,8 @@ class Verifier {
   // The size of a page: at most `limit`, and what the rate allows in a second.
   size_t PageSize(size_t limit) const;
   // Judges the suspects if there are many, and waits until the rate allows these rows or items.
-  absl::Status EndPiece(Work& work, size_t rows);
+  // A turn does not wait `in_page`, since PostgreSQL would work on while the turn counts a pause.
+  absl::Status EndPiece(Work& work, size_t rows, bool in_page = false);
 
   const VerifyOptions options_;
   client::Client& client_;

@@ -6,6 +6,7 @@ foreach(suite pieces progress start compare wait http position pgoutput values p
 endforeach()
 fastpath_test(hybrid_clone_rule clone_rule_test.cc)
 fastpath_test(hybrid_mapping_state mapping_state_test.cc)
+fastpath_test(hybrid_verify_budget verify_budget_test.cc)
 
 add_executable(hybrid_own_writes own_writes.cc)
 target_link_libraries(hybrid_own_writes PRIVATE fastpath_hybrid)

@@ -1,12 +1,13 @@
 """The daemon verifies its mappings round after round, and `verify` does not pass over rows that have no
 item of their own."""
 
+import time
 import urllib.request
 
 import pair
 import verifying
 
-QUICK = "pause_seconds = 1"
+QUICK = "pause_seconds = 1\nrows_per_second = 1000"  # With a rate there is no budget of time.
 ONCE = "pause_seconds = 3600"
 TOO_LARGE = "repeat('x', 500000)"
 
@@ -92,6 +93,25 @@ class RoundsTest(verifying.Case):
 
     def test_without_a_key_a_round_survives_too(self):
         self.check_a_long_round("")
+
+    def test_a_rest_follows_work_unless_the_round_is_late_or_the_file_names_a_rate(self):
+        """The costly mapping has the first turn. Its query earns a rest of over two minutes."""
+        self.make_table(1)
+        self.sql("CREATE FUNCTION costly(int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(3.6); RETURN $1; END'")
+        mappings = (f'[[mapping]]\nname = "costly"\nkey = {{ id = "{{id}}" }}\n'
+                    f'query = "SELECT t.id, costly(t.n) FROM {self.name} t"\n{self.mapping()}')
+        self.follow(mappings)
+        self.restart("pause_seconds = 1", mappings)
+        pair.eventually("the first turn ends", lambda: self.state("verify/costly").get("rows_done"))
+        time.sleep(1)
+        self.assertFalse(self.record().get("verified"))
+        for verify, ended in (("pause_seconds = 1", 1), (QUICK, int(time.time()))):
+            self.configure(mappings, verify)
+            before = self.record().get("verified")
+            self.world.fastpath.do("item", "update", "fastpath_pair", "--key", f'"{self.name}/verify/{self.name}"',
+                                   "--set", f"ended={ended}", "--set", f"turn={2 ** 62}")
+            self.daemon.start()
+            pair.eventually("the other mapping is verified", lambda before=before: self.record().get("verified") != before)
 
     def test_a_verified_copy_waits_for_the_pause(self):
         """So it is after an upgrade: the record has a verification, and there is no item of a round."""
