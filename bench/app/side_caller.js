@@ -22,7 +22,8 @@ const SHARES = { fresh: 60, draft: 15, cart: 5, batchGet: 5, transactGet: 5, sta
 const [rows, ...ports] = process.argv.slice(2).map(Number);
 const pools = ports.map((port) => new Pool({ host: '127.0.0.1', port, user: 'pair', database: 'postgres' }).on('error', () => {}));
 const saves = { begun: 0, acknowledged: 0 };
-/** @type {Map<number, number>} The customers' acknowledged `n`. */
+let freshTable = 'customers';
+/** @type {Map<number, number>} The acknowledged `n` of its rows. */
 const committed = new Map();
 /** @type {DynamoDBDocument} */
 let db;
@@ -37,7 +38,7 @@ class Unprocessed extends Error {
 async function commit(id) {
   const [pool] = pools;
   try {
-    committed.set(id, Number((await pool.query('UPDATE customers SET n = n + 1 WHERE id = $1 RETURNING n', [id])).rows[0].n));
+    committed.set(id, Number((await pool.query(`UPDATE ${freshTable} SET n = n + 1 WHERE id = $1 RETURNING n`, [id])).rows[0].n));
   } catch {
     if (pool === pools[0]) pools.reverse();
   }
@@ -70,7 +71,7 @@ const OPERATIONS = {
     const id = below(rows);
     if (below(2)) await commit(id);
     const least = committed.get(id) ?? 1;
-    const { Item } = await db.get({ TableName: 'customers', Key: { id }, ConsistentRead: true });
+    const { Item } = await db.get({ TableName: freshTable, Key: { id }, ConsistentRead: true });
     if ((Item?.n ?? 0) < least) reads.stale += 1;
   },
   async draft() {
@@ -115,6 +116,10 @@ obey({
   key: useKey,
   async connect({ client, endpoint }) {
     db = /** @type {DynamoDBDocument} */ (await clientOf(client, endpoint));
+  },
+  freshTable(name) {
+    freshTable = name;
+    committed.clear();
   },
   run({ seconds, rate }) {
     load = new Load(() => operations[shares.draw()], seconds);

@@ -1,6 +1,6 @@
 #include "bench/join/callers.h"
 
-#include <algorithm>
+#include <condition_variable>
 #include <memory>
 #include <mutex>
 #include <random>
@@ -41,6 +41,7 @@ void Callers::AddBySchedule(Items& items, uint64_t per_second) {
 }
 
 void Callers::Start(Clock::time_point from, Clock::time_point until) {
+  begun_ = Clock::now();
   from_ = from;
   until_ = until;
   running_.emplace(std::ssize(callers_));
@@ -64,6 +65,10 @@ Histogram Callers::Join() {
 
 void Callers::ReadInLoop(Caller& caller) {
   for (bool more = true; more;) {
+    if (per_second_ > 0) {
+      std::this_thread::sleep_until(
+          begun_ + std::chrono::nanoseconds(next_++ * 1'000'000'000 / per_second_));
+    }
     const Clock::time_point begun = Clock::now();
     more = Record(caller, begun, caller.read(caller.random.Below(rows_)));
   }
@@ -82,27 +87,28 @@ void Callers::ReadByCallback(Caller& caller) {
 
 void Callers::ReadBySchedule(Caller& caller) {
   const Clock::duration interval = std::chrono::nanoseconds(1'000'000'000 / caller.per_second);
-  Clock::time_point due = Clock::now();
-  const int64_t reads = std::max<int64_t>((until_ - due) / interval, 0);
-  std::latch open(reads);
   std::mutex recording;  // A read that has ended already calls back on this thread.
-  for (int64_t i = 0; i < reads; ++i, due += interval) {
+  std::condition_variable ended;
+  uint64_t reads = 0;
+  uint64_t answers = 0;
+  for (Clock::time_point due = Clock::now(); due < until_.load(); due += interval, ++reads) {
     std::this_thread::sleep_until(due);
     caller.items->Get(caller.random.Below(rows_))
         .Then([&, due](client::Result<client::GetAnswer> got) {
-          std::unique_lock lock(recording);
+          std::lock_guard lock(recording);
           Record(caller, due, caller.items->Take(std::move(got)).has_value());
-          lock.unlock();
-          open.count_down();
+          ++answers;
+          ended.notify_one();
         });
   }
-  open.wait();
+  std::unique_lock lock(recording);
+  ended.wait(lock, [&] { return answers == reads; });
   running_->count_down();
 }
 
 bool Callers::Record(Caller& caller, Clock::time_point begun, bool succeeded) const {
   const Clock::time_point now = Clock::now();
-  if (now > until_) return false;
+  if (now > until_.load()) return false;
   if (succeeded && begun >= from_) {
     caller.latency.Record(static_cast<uint64_t>((now - begun).count()));
   }

@@ -5,6 +5,7 @@
 // outlive it.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -22,7 +23,8 @@ namespace fastpath::bench {
 
 class Callers {
  public:
-  explicit Callers(uint64_t rows) : rows_(rows) {}
+  // The blocking callers share a schedule of `per_second` reads. With 0 they never pause.
+  Callers(uint64_t rows, uint64_t per_second) : rows_(rows), per_second_(per_second) {}
 
   // `read` returns whether it succeeded.
   void AddBlocking(std::function<bool(uint64_t id)> read);
@@ -34,6 +36,7 @@ class Callers {
 
   // Callers begin at once. A read counts if it lies between the two times.
   void Start(Clock::time_point from, Clock::time_point until);
+  void EndNow() { until_ = Clock::now(); }
   // Waits for the end, and returns the latencies of all callers.
   Histogram Join();
 
@@ -55,8 +58,11 @@ class Callers {
   bool Record(Caller& caller, Clock::time_point begun, bool succeeded) const;
 
   const uint64_t rows_;
+  const uint64_t per_second_;
+  std::atomic<uint64_t> next_{0};  // The number of the next read in that schedule.
+  Clock::time_point begun_;
   Clock::time_point from_;
-  Clock::time_point until_;
+  std::atomic<Clock::time_point> until_;
   std::optional<std::latch> running_;
   std::deque<Caller> callers_;
 };

@@ -1,5 +1,5 @@
-// fastpath-bench-join: one measurement of the parts `page`, `fresh` and `copy` of bench/hybrid,
-// which makes the servers and tables. Callers read random rows while the tables change.
+// fastpath-bench-join: one measurement of bench/hybrid, which makes the servers and tables. Callers
+// read random rows while the tables change.
 
 #include <map>
 #include <memory>
@@ -31,6 +31,8 @@ Prints a line of JSON. bench/hybrid runs it. The last value of an option counts.
   --fresh yes|no  whether the reads are fresh; if not, a save asks the daemon's /wait
   --table NAME    pages, or a table of notes; it has --rows rows
   --callers N, --seconds N, --warmup-ms N
+  --rate N        the reads a second that the threads share; 0: they never pause
+  --during SQL    if not empty, it measures from this statement until the pair has its rows
   --changes N     transactions a second meanwhile; `most` commits without a pause
   --pair ADDRESS  the daemon's HTTP address; empty if no daemon runs
   --postgres-pids, --pair-pids, --node-pids LIST
@@ -90,6 +92,19 @@ Totals TotalsAt(Clock::time_point at, const Changes& changes, const Arguments& a
            {"node_cores", seconds("--node-pids")}}};
 }
 
+// Runs the statement, and returns once the daemon has written all its changes.
+void Flood(const Arguments& arguments, Clock::time_point until) {
+  Database database(arguments.Text("--url"));
+  database.Run(arguments.Text("--during"));
+  const std::string position(database.Run("SELECT pg_current_wal_insert_lsn()").text(0, 0));
+  for (; Clock::now() < until; std::this_thread::sleep_for(std::chrono::milliseconds(10))) {
+    const auto answer =
+        hybrid::HttpGet(arguments.Text("--pair"), "/wait?position=" + position, until);
+    if (answer.ok() && answer->status == 200) return;
+  }
+  Die("the pair has not caught up");
+}
+
 void Measure(Callers& callers, const Changes::Options& load, const Items& items,
              const Arguments& arguments) {
   const std::chrono::seconds time(arguments.Count("--seconds", 1, 86'400));
@@ -98,7 +113,13 @@ void Measure(Callers& callers, const Changes::Options& load, const Items& items,
   const Clock::time_point from = Clock::now() + warmup;
   callers.Start(from, from + time);
   const Totals first = TotalsAt(from, changes, arguments);
-  const Totals last = TotalsAt(from + time, changes, arguments);
+  Clock::time_point until = from + time;
+  if (!arguments.Text("--during").empty()) {
+    Flood(arguments, until);
+    callers.EndNow();
+    until = Clock::now();
+  }
+  const Totals last = TotalsAt(until, changes, arguments);
   const Histogram pages = callers.Join();
   const Histogram lags = changes.Stop(from);
   const double seconds = std::chrono::duration<double>(last.at - first.at).count();
@@ -106,12 +127,13 @@ void Measure(Callers& callers, const Changes::Options& load, const Items& items,
   for (const auto& [name, sum] : last.sums) {
     absl::StrAppendFormat(&rates, R"("%s": %.4f, )", name, (sum - first.sums.at(name)) / seconds);
   }
-  absl::PrintF(R"({"pages": %d, "p50_ns": %d, "p99_ns": %d, %s"lag_p50_ns": %d, "lag_max_ns": %d, )"
-               R"("failed": %d, "checked": %d, "stale": %d, "pause_ns": %d})"
-               "\n",
-               pages.count() / time.count(), pages.Quantile(0.5), pages.Quantile(0.99), rates,
-               lags.Quantile(0.5), lags.max(), items.failed(), items.checked(), items.stale(),
-               items.LongestPause().count());
+  absl::PrintF(
+      R"({"pages": %.0f, "p50_ns": %d, "p99_ns": %d, %s"lag_p50_ns": %d, "lag_max_ns": %d, )"
+      R"("failed": %d, "checked": %d, "stale": %d, "pause_ns": %d, "seconds": %.3f})"
+      "\n",
+      static_cast<double>(pages.count()) / std::chrono::duration<double>(until - from).count(),
+      pages.Quantile(0.5), pages.Quantile(0.99), rates, lags.Quantile(0.5), lags.max(),
+      items.failed(), items.checked(), items.stale(), items.LongestPause().count(), seconds);
 }
 
 void AddCallers(Callers& callers, const std::string& way, Items& items,
@@ -147,7 +169,7 @@ void Run(const Arguments& arguments) {
   }
   // Ordinary probes read until they see their change, which would add to a schedule's reads.
   if (way != "sql" && (way != "schedule" || items.fresh())) load.items = &items;
-  Callers callers(load.rows);
+  Callers callers(load.rows, arguments.Count("--rate", 0, 100'000));
   AddCallers(callers, way, items, arguments);
   Measure(callers, load, items, arguments);
 }

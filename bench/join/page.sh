@@ -23,7 +23,7 @@ measure item warmup 64
 
 for ((round = 1; round <= rounds; round++)); do
   say "round $round of $rounds" >&2
-  measure item alone 0 1 64
+  measure item alone 1 64
   measure callbacks alone 64
   resume_standbys
   measure item standbys 1 64
@@ -31,7 +31,7 @@ for ((round = 1; round <= rounds; round++)); do
   pause_projection
   measure sql standbys 1 64
   pause_standbys
-  measure sql alone 0 1 64
+  measure sql alone 1 64
   resume_projection
 done
 

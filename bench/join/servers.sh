@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2154
-# The servers and the load of the parts `page`, `fresh` and `copy` of bench/hybrid.
+# The servers and the load of the parts `page`, `fresh`, `relief` and `copy` of bench/hybrid.
 # All sides read the same rows of one PostgreSQL. Servers that a side does not need are paused.
 
 # shellcheck source=bench/peers/stores.sh
@@ -60,7 +60,7 @@ pair() { "$bin/fastpath-pair" "$1" --config "$data/pair.toml" "${@:2}"; }
 await_pair() { wait_for pair $((60 + orders / 500)) pair wait; }
 resume_projection() {
   thaw fastpath
-  launch pair "$data/pair/pair.log" "$bin/fastpath-pair" run --config "$data/pair.toml"
+  launch pair "$data/pair/pair.log" "${daemon_bin:-$bin}/fastpath-pair" run --config "$data/pair.toml"
   await_pair
 }
 # A paused pair would lose its connection, so it ends instead.
@@ -74,8 +74,8 @@ pause_projection() {
 # record SIDE CALLERS OPTION...: adds one run of fastpath-bench-join to the results.
 record() {
   "$bin/fastpath-bench-join" --callers "$2" --seconds "$seconds" --table pages --rows "$orders" --changes "$changes" \
-    --warmup-ms 500 --fresh no --url "$(postgres_url)" --query "$query" --endpoint "127.0.0.1:$fastpath_port" \
-    --gateway "$(base_port=$fastpath_port gateway_port 1)" --keys "$data/fastpath/gateway.keys" \
+    --warmup-ms 500 --rate 0 --during '' --fresh no --url "$(postgres_url)" --query "$query" \
+    --endpoint "127.0.0.1:$fastpath_port" --gateway "$(base_port=$fastpath_port gateway_port 1)" --keys "$data/fastpath/gateway.keys" \
     --pair "${roots[pair]:+$pair_address}" --postgres-pids "${roots[postgres]}" --pair-pids "${roots[pair]}" \
     --node-pids "$(processes fastpath | xargs)" "${@:3}" >>"$data/results/$1-$2"
 }

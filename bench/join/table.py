@@ -41,12 +41,6 @@ def tables(folder: pathlib.Path) -> Iterator[str]:
             pages = run.middle("pages")
             yield (f"| {callers} | {name} | {pages:,.0f} | {pages / sql.middle('pages'):.2f} | {run.latency()} "
                    f"| {1e6 * run.middle('cores') / pages:.1f} | {run.middle('changes'):,.0f} | {run.lag()} |")
-    yield "\n| without callers | PostgreSQL's cores | changes/s | lag p50 / max ms | the daemon's cores | the nodes' cores |"
-    yield "|---" * 6 + "|"
-    for side, name in (("sql-alone", "changes alone"), ("item-alone", "changes and the pair")):
-        run = Rounds(folder, side, 0)
-        yield (f"| {name} | {run.middle('cores'):.2f} | {run.middle('changes'):,.0f} | {run.lag()} "
-               f"| {run.middle('pair_cores'):.2f} | {run.middle('node_cores'):.2f} |")
 
 
 if __name__ == "__main__":

@@ -192,11 +192,22 @@ def join(folder: pathlib.Path) -> Iterator[str]:
                   short(number(processor_us)), latency(*numbers(lag)) if lag else "none")
 
 
-def join_upkeep(folder: pathlib.Path) -> Iterator[str]:
-    page = Output(folder, "join")
-    alone, paired = page.row("changes alone"), page.row("changes and the pair")
-    yield (f"Without readers, {alone[2]} changes a second take {alone[1]} of a core in PostgreSQL, "
-           f"and {paired[1]} with the pair.\nThe pair's daemon then takes another {paired[4]} of a core, and the nodes {paired[5]}.")
+def relief_table(folder: pathlib.Path, place: int) -> list[str]:
+    """The part prints its setting, and then its tables as the page has them."""
+    return Output(folder, "relief").text.split("\n\n")[place].splitlines()
+
+
+def relief(folder: pathlib.Path) -> Iterator[str]:
+    yield from relief_table(folder, 1)
+
+
+def relief_peaks(folder: pathlib.Path) -> Iterator[str]:
+    yield from relief_table(folder, 4)
+    yield from relief_table(folder, 2)
+
+
+def relief_floods(folder: pathlib.Path) -> Iterator[str]:
+    yield from relief_table(folder, 3)
 
 
 def fresh(folder: pathlib.Path) -> Iterator[str]:
@@ -210,10 +221,8 @@ def fresh(folder: pathlib.Path) -> Iterator[str]:
            f"Beside fresh reads, PostgreSQL commits {output.row('fresh readers')[2]} times as fast as beside ordinary reads.\n"
            f"For fresh reads the pair sends PostgreSQL at most {busy} statements a second, and {idle} while nobody reads.\n"
            f"{failed} reads failed, and {stale} of {checked} checked ones were stale.")
-    yield header("joined pages/s, relative to SQL", "1 caller", "64", "512 callbacks")
-    for state in ("quiet", "changing"):
-        runs = output.rows(state)
-        yield row(f"{runs[0][2]} changes/s", *(cells[5] for cells in runs))
+    yield ("While no row changes, fresh joined pages have {} times SQL's rate for one caller, {} for 64, and {} for 512 callbacks."
+           .format(*(cells[5] for cells in output.rows("quiet"))))
 
 
 def stale_share(cell: str) -> str:
@@ -299,8 +308,8 @@ def background(folder: pathlib.Path) -> Iterator[str]:
 BLOCKS: dict[str, Callable[[pathlib.Path], Iterator[str]]] = {
     block.__name__.replace("_", "-"): block
     for block in (machine, application, versions, ratios, rates, one_reader, mirror, gateway, index_queries, index_writes, size,
-                  beyond_memory, transactions, contention, pairing, join, join_upkeep, fresh, repository, streams, triggers,
-                  archive, regions, background, layouts)}
+                  beyond_memory, transactions, contention, pairing, join, relief, relief_peaks, relief_floods, fresh, repository,
+                  streams, triggers, archive, regions, background, layouts)}
 
 
 def render(page: str, folder: pathlib.Path) -> str:

@@ -40,6 +40,22 @@ CREATE TABLE notes (id integer PRIMARY KEY, title text, saves integer);
 INSERT INTO notes SELECT id, 'a note' FROM generate_series(0, 99) id;
 SELECT pg_create_physical_replication_slot('standby');
 """
+PAGES_MAPPING = """
+[[mapping]]
+name = "pages"
+query = "SELECT g.id, g.n, p.name FROM pages g JOIN products p ON p.id = g.product_id"
+key = { id = "{id}" }
+protect = true
+fresh = true
+"""
+PAGES_TABLES = """
+CREATE TABLE products (id integer PRIMARY KEY, name text);
+INSERT INTO products VALUES (0, 'quiet'), (1, 'flooding');
+CREATE TABLE pages (id integer PRIMARY KEY, n integer NOT NULL, product_id integer);
+INSERT INTO pages SELECT id, 1, (id >= {quiet})::integer FROM generate_series(0, {quiet} + {flooded} - 1) id;
+CREATE INDEX ON pages (product_id);
+ANALYZE products, pages;
+"""
 
 
 class Pairing:
@@ -85,6 +101,14 @@ class Pairing:
             self.daemons[port].end()
             self.daemons[port].programs = programs()
             self.start(port)
+        self.wait()
+
+    def add_pages(self, quiet: int, flooded: int) -> None:
+        """The first pages show product 0, and the others product 1."""
+        self.primary.run(PAGES_TABLES.format(quiet=quiet, flooded=flooded))
+        for daemon in self.daemons.values():
+            daemon.config.write_text(daemon.config.read_text(encoding="utf-8") + PAGES_MAPPING, encoding="utf-8")
+        eventually("the pages are copied", lambda: any(daemon.said("mapping_live mapping=pages") for daemon in self.daemons.values()))
         self.wait()
 
     def await_failover_slot(self) -> None:

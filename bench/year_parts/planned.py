@@ -129,4 +129,17 @@ def switchover(world: World) -> None:
         world.pairing.switch_over()
 
 
-EVENTS = (upgrade, restart, rollout, secrets, nodes, splits, index, backup, expiry, deploy, migration, switchover)
+def flood(world: World) -> None:
+    pairing, count = world.pairing, world.items * 5 // 2
+    pairing.add_pages(world.items, count)
+    world.read_fresh("pages")  # Only the quiet ones.
+    for name, sql in ((f"one row reaches {count:,} pages", "UPDATE products SET name = 'renamed' WHERE id = 1"),
+                      (f"UPDATE of {count:,} joined rows", "UPDATE pages SET n = n + 1 WHERE product_id = 1")):
+        with world.stage.phase(name, PLANNED):
+            pairing.primary.run(sql)
+            pairing.wait()
+    world.stage.end_event()
+    world.read_fresh("customers")
+
+
+EVENTS = (upgrade, restart, rollout, secrets, nodes, splits, index, backup, expiry, deploy, migration, switchover, flood)

@@ -45,6 +45,10 @@ class World:
         self._callers.use_key(key)
         self._side.ask("key", key)
 
+    def read_fresh(self, table: str) -> None:
+        """Chooses the table of the fresh reads. No load may be running."""
+        self._side.ask("freshTable", table)
+
     @staticmethod
     def await_archives() -> None:
         for table in ARCHIVED:

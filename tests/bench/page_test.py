@@ -16,6 +16,7 @@ from reports import background_table  # noqa: E402
 from reports import beyond_memory_table  # noqa: E402
 from reports import contention_tables  # noqa: E402
 import fresh_table  # noqa: E402
+import relief_table  # noqa: E402
 from reports import page  # noqa: E402
 from reports import stream_tables  # noqa: E402
 from reports import summary  # noqa: E402
@@ -75,10 +76,10 @@ class PageTest(unittest.TestCase):
         for side, pages, cores, lag_ns in (("sql-alone", 5000, 1.5, 0), ("sql-standbys", 4000, 1.6, 0),
                                            ("item-alone", 20000, 0.4, 3e6), ("item-standbys", 18000, 0.9, 4e6),
                                            ("callbacks-alone", 30000, 0.3, 5e6)):
-            for callers in (0, 1, 64):
+            for callers in (1, 64):
                 (self.folder / f"{side}-{callers}").write_text(json.dumps({
                     "pages": pages, "p50_ns": 1e5, "p99_ns": 2e6, "changes": 500, "cores": cores,
-                    "lag_p50_ns": lag_ns, "lag_max_ns": 10 * lag_ns, "pair_cores": 0.2, "node_cores": 0.3}))
+                    "lag_p50_ns": lag_ns, "lag_max_ns": 10 * lag_ns}))
         self.keep("join", list(join_table.tables(self.folder)))
         self.assertEqual(list(page.join(self.folder))[-5:], [
             "| 64 | SQL | 5,000 (0.10/2.00) | 1.00 | 300 | none |",
@@ -86,8 +87,6 @@ class PageTest(unittest.TestCase):
             "| 64 | item, by callbacks | 30,000 (0.10/2.00) | 6.00 | 10.0 | 5.00/50.0 |",
             "| 64 | SQL, synchronous standby | 4,000 (0.10/2.00) | 1.00 | 400 | none |",
             "| 64 | item, synchronous standby | 18,000 (0.10/2.00) | 4.50 | 50.0 | 4.00/40.0 |"])
-        self.assertIn("500 changes a second take 1.50 of a core in PostgreSQL, and 0.40", *page.join_upkeep(self.folder))
-        self.assertIn("another 0.20 of a core, and the nodes 0.30.", *page.join_upkeep(self.folder))
 
     def test_fresh_reads_show_ratios_of_medians_the_worst_load_and_every_fault(self) -> None:
         def keep_rounds(side: str, **fields: tuple[float, float, float]) -> None:
@@ -111,15 +110,37 @@ class PageTest(unittest.TestCase):
         keep_rounds("fresh-changing-1", pages=(50, 50, 50), checked=(20, 20, 20), stale=(2, 0, 0))
         keep_rounds("fresh-changing-64", pages=(4800, 4800, 4800), failed=(0, 1000, 0))
         self.keep("fresh", [fresh_table.tables(self.folder)])
-        text, _, quiet, changing = page.fresh(self.folder)
+        text, quiet = page.fresh(self.folder)
         self.assertEqual(text.splitlines(), [
             "A commit and then a read take 1.50 ms with a fresh GetItem, and 0.30 ms with SQL.",
             "Compared with `/wait`, fresh reads take 0.75 times as long for a busy caller, and 0.30 times for an occasional one.",
             "Beside fresh reads, PostgreSQL commits 0.90 times as fast as beside ordinary reads.",
             "For fresh reads the pair sends PostgreSQL at most 940 statements a second, and 0 while nobody reads.",
             "1,007 reads failed, and 3 of 1,260 checked ones were stale."])
-        self.assertEqual(quiet, "| 0 changes/s | 1.00 | 3.00 | 8.00 |")
-        self.assertEqual(changing, "| 500 changes/s | 0.05 | 1.20 | 0.25 |")
+        self.assertIn("1.00 times SQL's rate for one caller, 3.00 for 64, and 8.00 for 512 callbacks", quiet)
+
+    def test_the_relief_has_ratios_to_sql_and_shows_missed_rates_and_failed_reads(self) -> None:
+        def keep_run(name: str, **fields: float) -> None:
+            usual = dict.fromkeys(("pages", "changes", "failed", "stale", "checked", "p50_ns", "p99_ns"), 0)
+            (self.folder / name).write_text(json.dumps(usual | {"pair_cores": 0.1, "node_cores": 0.2} | fields))
+
+        for side, cores, pages, failed in (("sql", 1.2, 2000, 0), ("pair", 0.6, 3000, 1), ("before", 0.9, 1500, 900)):
+            keep_run(f"{side}-idle-0", cores=cores / 100)
+            keep_run(f"{side}-changes-0", cores=0.3, changes=500)
+            keep_run(f"{side}-equal-16", cores=cores, changes=500, pages=min(pages, 2000), failed=failed, checked=40, stale=2)
+            for name in ("peak-1", "peak-64", "product-0", "orders-0"):
+                keep_run(f"{side}-{name}", pages=pages, failed=failed, seconds=12)
+        self.keep("relief", ["The setting.", "", relief_table.tables(self.folder, 50000, 200)])
+        _, _, idle, *_, sql, paired, earlier = page.relief(self.folder)
+        self.assertEqual([idle, sql, paired, earlier], ["| 0 | 0 | the pair | 0.006 |  | 0.10 | 0.20 |",
+                                                        "| 2,000 | 500 | SQL alone | 1.200 | 1.00 |  |  |",
+                                                        "| 2,000 | 500 | the pair | 0.600 | 0.50 | 0.10 | 0.20 |",
+                                                        "| 1,500 | 500 | the earlier daemon | 0.900 | 0.75 | 0.10 | 0.20 |"])
+        faults, *_, many, _ = page.relief_peaks(self.folder)
+        self.assertIn("3 fresh reads failed, and 2 of 40 checked", faults)
+        self.assertIn("| 64 | the pair | 3,000 | 1.50 |", many)
+        self.assertEqual(list(page.relief_floods(self.folder))[-1],
+                         "| an UPDATE of 50,000 orders | the earlier daemon | 12.0 | 900 of 2,400 |")
 
     def test_contended_calls_show_each_way_and_hide_no_failure(self) -> None:
         runs = {(case, callers, way): {"calls": tally(rate * callers)}
