@@ -114,7 +114,8 @@ absl::Status WriteStore(const std::string& data, const Remnants& remnants,
     return absl::FailedPreconditionError(data + " is in use by another fastpathd");
   }
   if (absl::Status unused = CheckUnused(data); !unused.ok()) return unused;
-  const std::string partial = data + "/recovering";
+  // An operator must not choose this name for the folder with the old node's files.
+  const std::string partial = data + "/.fastpathd-recover.tmp";
   std::filesystem::remove_all(partial, error);  // Left by an interrupted run.
   if (!error) std::filesystem::create_directory(partial, error);
   if (error) return absl::UnavailableError("cannot create " + partial + ": " + error.message());

@@ -132,6 +132,30 @@ class Namesakes(unittest.TestCase):
         self.west.fastpath("table", "delete", "likes")
         self.check_regions_spare("likes", ours, self.fill(self.west, "likes", "west", range(3, 8)))
 
+    def test_recover_spares_another_clusters_folder_and_the_folders_that_it_reads(self):
+        nodes = [node.Node(PROGRAMS, self.folder / name) for name in ("lost", "other")]
+        for each in nodes:
+            self.addCleanup(each.kill)
+            self.fill(each, "stock", each.data.name)
+        before = [each.items("stock") for each in nodes]
+        for each in nodes:
+            each.end()
+        lost, other = (each.data for each in nodes)
+        old = lost / "recovering"
+        old.mkdir()
+        for part in ("engine", "log"):
+            (lost / part).rename(old / part)
+
+        def recover(*words):
+            return subprocess.run([PROGRAMS / "fastpathd", "recover", *words], capture_output=True, text=True, check=False).stderr
+        self.assertIn("without a node's files", recover("--from", old, "--data", other))
+        self.assertIn("belongs to cluster", recover("--from", old, other, "--data", lost))
+        said = recover("--from", old, "--data", lost)
+        self.assertTrue((old / "engine").exists(), said)
+        for each in nodes:
+            each.start()
+        self.assertEqual([each.items("stock") for each in nodes], before)
+
     def bench(self, table, *options):
         return subprocess.run([BENCH, "--endpoints", self.east.endpoint, "--table", table, "--keys", "3", "--in-flight", "1",
                                "--seconds", "1", "--warmup", "0", "--prepare", "only", *options],

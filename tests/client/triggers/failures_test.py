@@ -373,6 +373,22 @@ class Mistakes(OneNode):
         self.call("DeleteTable", TableName=self.table)
         self.assertEqual(worker.process.wait(60), 1, worker.log())
 
+    def test_a_group_does_not_take_its_position_to_a_later_table_of_the_name(self) -> None:
+        worker = self.start()
+        self.put("a", "b", "c")
+        self.handles("a", "b", "c")
+        self.assertEqual(worker.end(), 0)
+        self.node.fastpath("table", "delete", self.table)
+        self.node.fastpath("table", "create", self.table, "--partition-key", "id:S", "--stream", "both")
+        self.put("d", "e")
+        before = self.node.items(self.table)
+        worker = self.start()
+        self.assertEqual(worker.process.wait(60), 1, worker.log())
+        self.assertIn("a new stream replaced", worker.log())
+        self.start("--accept-gaps")
+        self.handles(*"abcde")
+        self.assertEqual(self.node.items(self.table), before)
+
 
 if __name__ == "__main__":
     unittest.main()
