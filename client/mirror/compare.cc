@@ -143,9 +143,11 @@ absl::Status Comparer::Judge(Suspects suspects, const Watchers& watchers, Verdic
   for (const auto& [key, suspect] : suspects) {
     if (followed && changed.contains(key)) {
       ++verdict.changing;
-    } else {
-      AddDifference(key, suspect, verdict);
+      continue;
     }
+    AddDifference(key, suspect, verdict);
+    absl::Status taken = watchers.differs ? watchers.differs(key, suspect) : absl::OkStatus();
+    if (!taken.ok()) return taken;
   }
   return absl::OkStatus();
 }

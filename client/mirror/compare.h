@@ -76,6 +76,8 @@ class Comparer {
     std::function<absl::Status(const Sweep&)> save = nullptr;
     // CompareKeys does not read the source for those of the target's rows that this accepts.
     std::function<bool(const Row&)> is_own = nullptr;
+    // Gets each difference that the verdict counts. Its failure ends the comparison.
+    std::function<absl::Status(const Key&, const Suspect&)> differs = nullptr;
   };
   // Scans both tables. The watchers are called by one thread at a time.
   absl::StatusOr<Verdict> CompareAll(const Watchers& watchers, SeenKeys& seen,

@@ -34,6 +34,7 @@ class Copier {
   Checkpoint scanned() const;  // Its positions in the stream are those of the start.
   uint64_t refreshed() const { return refreshed_; }
   Refusals refused() const { return writer_.refused(); }
+  int64_t wrote_ms() const { return writer_.wrote_ms(); }
   const Comparer& comparer() const { return readers_.comparer; }
   const Misfits& misfits() const { return misfits_; }
   // Whether the row is its key's latest refresh. Older refreshes are forgotten.

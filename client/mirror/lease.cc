@@ -77,6 +77,9 @@ absl::Status Lease::Take(const State& seen, bool urgent) {
     if (state.revision != seen.revision) return absl::AbortedError("the state has changed");
     // That process may only be suspended.
     if (!state.holder.empty() && !state.idle) ++state.epoch;
+    // The last holder may have written after its last beat, or be a program that saves no time.
+    if (state.pulse.written_ms > 0 && ((state.wait_ms > 0 && !state.idle) || state.wrote_ms == 0))
+      state.wrote_ms = std::max(state.wrote_ms, state.pulse.written_ms + state.wait_ms);
     state.idle = idle_;
     if (!urgent) state.closed_view.clear();
     if (taking_ && state.holder != name_) taking_(state);

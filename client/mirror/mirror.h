@@ -59,7 +59,8 @@ absl::StatusOr<Report> Status(const Setup& setup);
 // The tables are equal if no item differs. `repair` asks the mirror to refresh those that do.
 // Without `remove_extra` it asks for nothing if the target has items that the source lacks.
 // It opens the stream of a target in Fastpath, so that Finish can tell which items changed since.
-// It resumes an interrupted verification.
+// It resumes an interrupted verification. If Run has refused a repair after a gap, `repair` or a
+// clean verdict ends that refusal.
 absl::StatusOr<Verdict> Verify(const Setup& setup, bool repair, bool remove_extra = false);
 
 // For a command that finds its mirror finished. It succeeds only if the tables are still equal.

@@ -29,6 +29,8 @@ void TurnState(const std::string& unwatched, State& state) {
   state.to_repair.clear();
   state.repair_all = false;
   state.checkpoint.phase = Phase::kFollowing;
+  state.wrote_ms = state.pulse.written_ms;  // Until `finish`, the new target was the source.
+  state.resumed_ms = state.allowed_ms = 0;
   state.pulse = {.current_ms = state.checkpoint.positions_ms};
   // Budgets for one direction say nothing about the other.
   state.settings_number = 0;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/mirror/other_writers.h"
 #include "client/mirror/watch.h"
 
 namespace fastpath::client::mirror {
@@ -72,6 +73,25 @@ absl::Status Session::OpenStream() {
   return absl::OkStatus();
 }
 
+// A refusal is saved, or a service would compare all items at each of its restarts.
+absl::Status Session::SpareOtherWriters() {
+  const State state = lease_.state();
+  if (!state.withheld.empty()) return absl::FailedPreconditionError(state.withheld);
+  const int64_t now_ms = timing_.now_ms();
+  if (now_ms - state.allowed_ms <= kPositionsLast_ms) {
+    return Save([&](State& next) {
+      next.resumed_ms = next.allowed_ms = 0;
+      next.wrote_ms = std::max(next.wrote_ms, now_ms);
+    });
+  }
+  if (absl::Status saved = Save([](State&) {}); !saved.ok()) return saved;
+  const absl::StatusOr<std::string> refusal =
+      FindOtherWriters(setup_, sides_, described_, state, now_ms);
+  if (!refusal.ok() || refusal->empty()) return refusal.status();
+  const absl::Status saved = Save([&](State& next) { next.withheld = *refusal; });
+  return saved.ok() ? absl::FailedPreconditionError(*refusal) : saved;
+}
+
 // New positions are saved before the first read of an item, and any scan then begins anew.
 absl::StatusOr<Positions> Session::FindPositions() {
   const State state = lease_.state();
@@ -87,6 +107,9 @@ absl::StatusOr<Positions> Session::FindPositions() {
     return saved.positions;
   }
   if (options_.finishing) return absl::DataLossError("the mirror has followed no stream");
+  if (saved.phase == Phase::kRepairing && saved.repair.name.empty()) {
+    if (absl::Status spared = SpareOtherWriters(); !spared.ok()) return spared;
+  }
   if (!stream_ && saved.phase != Phase::kNew) return Positions();
   // The mirror has written nothing yet, and may have been created long ago.
   if (saved.phase == Phase::kNew) {
@@ -128,6 +151,7 @@ absl::Status Session::Start() {
   if (!positions.ok()) return positions.status();
 
   const std::lock_guard lock(saving_);
+  if (resumes) resumed_ms_ = timing_.now_ms();
   checkpoint_ = lease_.state().checkpoint;
   copier_.emplace(setup_, described_, sides_, lease_, backlog_);
   if (stream_) {
@@ -190,6 +214,12 @@ void Session::RecordProgress(State& state) {
   state.checkpoint = checkpoint_;
   state.refused = copier_->refused();
   state.pulse = PulseNow();
+  // Its own writes must not hide those that other programs made before it resumed.
+  if (resumed_ms_ > state.resumed_ms && state.wrote_ms > 0) {
+    state.paused_ms = state.wrote_ms;
+    state.resumed_ms = resumed_ms_;
+  }
+  state.wrote_ms = std::max(state.wrote_ms, copier_->wrote_ms());
   state.own_writes.clear();
   // Keeping the target current matters more than the count. A start may be far behind.
   if (state.pulse.written_ms - state.pulse.current_ms < kLagLimit_s * 1000 / 4)

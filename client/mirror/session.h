@@ -53,6 +53,7 @@ class Session {
 
  private:
   absl::Status OpenStream();
+  absl::Status SpareOtherWriters();
   absl::StatusOr<Positions> FindPositions();
   void Spawn(size_t count, const std::function<absl::Status()>& work);
   absl::Status Failure();
@@ -83,7 +84,8 @@ class Session {
 
   std::mutex saving_;  // It is held during Save, and guards the next group.
   bool started_ = false;
-  Checkpoint checkpoint_;  // It may be saved.
+  int64_t resumed_ms_ = 0;  // When it went on at saved positions. 0: it did not.
+  Checkpoint checkpoint_;   // It may be saved.
   // This one may be saved once so many doubts are settled.
   std::optional<Checkpoint> next_checkpoint_;
   Clock::time_point current_at_ = Clock::now();  // When the lag was last small.

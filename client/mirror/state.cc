@@ -50,6 +50,11 @@ void VisitFields(AnyState& state, Visit visit) {
   visit("refused", state.refused);
   visit("gaps", state.gaps);
   visit("gap", state.gap);
+  visit("wrote_ms", state.wrote_ms);
+  visit("paused_ms", state.paused_ms);
+  visit("resumed_ms", state.resumed_ms);
+  visit("withheld", state.withheld);
+  visit("allowed_ms", state.allowed_ms);
   visit("epoch", state.epoch);
   visit("verified_epoch", state.verified_epoch);
   visit("differing", state.differing);

@@ -91,6 +91,12 @@ struct State {
   Refusals refused;
   uint64_t gaps = 0;
   std::string gap;  // The reason for the latest one.
+  // A later write to the target is another program's. By a holder's clock. 0: it is not known.
+  int64_t wrote_ms = 0;
+  int64_t paused_ms = 0;  // So is a write between these two times, which the latest takeover noted.
+  int64_t resumed_ms = 0;
+  std::string withheld;    // Why the repair after a gap waits for a verification.
+  int64_t allowed_ms = 0;  // When `verify --repair` allowed the next repair of all items.
 
   // It grows whenever the target may have gone wrong unseen, which voids earlier verifications.
   uint64_t epoch = 1;

@@ -128,7 +128,11 @@ absl::Status Verification::Save(const Verdict& verdict, bool repair) const {
       state.own_writes.clear();
     }
     state.differing = repair ? 0 : verdict.differing;
-    if (!repair) return absl::OkStatus();
+    const bool ends_wait = !state.withheld.empty() && (repair || clean);
+    if (ends_wait || (repair && verdict.differing > verdict.examples.size()))
+      state.allowed_ms = setup_.to->timing().now_ms();
+    if (ends_wait) state.withheld.clear();
+    if (!repair || ends_wait) return absl::OkStatus();
     state.to_repair.clear();
     for (const auto& [key, suspect] : verdict.examples) state.to_repair.insert(key);
     state.repair_all |= verdict.differing > verdict.examples.size();
@@ -141,7 +145,7 @@ absl::StatusOr<Verdict> Verify(const Setup& setup, bool repair, bool remove_extr
   const Table home = FirstTarget(setup);
   const absl::StatusOr<State> state = StateAfterLateLook(setup);
   if (!state.ok()) return state.status();
-  if (state->checkpoint.phase < Phase::kFollowing)
+  if (state->checkpoint.phase < Phase::kFollowing && state->withheld.empty())
     return absl::FailedPreconditionError(kNotCopiedYet);
   if (repair && state->checkpoint.phase == Phase::kFinished) {
     return absl::FailedPreconditionError("the mirror is finished, so it repairs nothing");

@@ -37,6 +37,7 @@ absl::Status Writer::Write(Rows rows) {
     rows.remove_prefix(batch.size());
     bool doubtful = false;
     absl::Status status = WriteBatch(batch, doubtful);
+    wrote_ms_ = options_.target.dynamo->timing().now_ms();
     if (doubtful) backlog_.Doubt(KeysOf(batch), Clock::now() + options_.settle);
     if (!status.ok()) return status;
     backlog_.Release(batch);

@@ -3,6 +3,7 @@
 // Threads: any; calls block.
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <map>
 #include <mutex>
@@ -50,6 +51,7 @@ class Writer {
   // How many of the first rows fit into one call. REQUIRES: there is a row.
   size_t CountForCall(Rows rows) const;
   Refusals refused() const;
+  int64_t wrote_ms() const { return wrote_ms_; }  // When its latest call ended. 0: it made none.
 
  private:
   absl::Status WriteBatch(Rows rows, bool& doubtful);
@@ -62,6 +64,7 @@ class Writer {
   const Options options_;
   Backlog& backlog_;
   Budget budget_;
+  std::atomic<int64_t> wrote_ms_ = 0;
   mutable std::mutex mutex_;
   Refusals refused_;
 };

@@ -46,7 +46,8 @@ a crash, the next process first waits 1.25 times --settle. A second process stan
 ends with 0 when the mirror is finished.
 
 A new mirror needs an empty target. After a gap in the stream, or a pause of 23 hours, the mirror
-makes the target equal to the source again: it overwrites or deletes other programs' writes there.)";
+makes the target equal to the source again. If it first finds other programs' writes there, it ends
+with 1 until `verify --repair` gives them up.)";
 
 constexpr char kMirrorFinishFooter[] =
     R"(Stop the source's writers first, and start them on the target only after exit code 0. The command

@@ -8,6 +8,7 @@ import re
 import signal
 import subprocess
 import threading
+import time
 import unittest
 from collections.abc import Iterator
 
@@ -17,6 +18,7 @@ from sides import PROGRAMS, SCHEMA, STREAM, Fastpath, Ledger, Mirror, MirrorTest
 
 SEED = int(os.environ.get("FASTPATH_SEED", random.getrandbits(32)))
 ITEMS = effort.amount(400, 20_000)
+CLOCKS_DIFFER_S = 2  # The mirror may take a write for its own if it is this close to one.
 
 
 @contextlib.contextmanager
@@ -269,6 +271,64 @@ class Commands(Clusters):
             mirror.do("verify", "--repair", "--remove-extra", code=1)
             mirror.await_following()
         self.check_items(ledger, self.old, self.new)
+
+    def follow_and_stop(self, mirror: Mirror) -> None:
+        with mirror.running() as run:
+            mirror.await_following(("ok", "not known"))
+            run.terminate()
+            self.assertEqual(run.wait(), 0)
+
+    def replace_stream(self, side: Fastpath, table: str) -> None:
+        for view in ("off", "both"):
+            side.cluster.fastpath("table", "update", table, "--stream", view)
+
+    def assert_run_refuses(self, mirror: Mirror, words: str) -> None:
+        with mirror.running() as run:
+            self.assertEqual(run.wait(120), 1, mirror.said())
+        self.assertRegex(mirror.said(), words)
+
+    def test_a_repair_after_a_gap_erases_another_programs_writes_only_with_consent(self) -> None:
+        ledger, mirror = self.begin("resumed", 4)
+        self.follow_and_stop(mirror)
+        ledger.put(self.old, 1)
+        ledger.delete(self.old, 0)
+        self.replace_stream(self.old, "resumed")
+        self.follow_and_stop(mirror)  # The source's own changes need no consent.
+        self.check_items(ledger, self.new)
+
+        time.sleep(CLOCKS_DIFFER_S)
+        theirs = self.fill_namesake(self.new, "resumed", 2, 7)
+        theirs.items = ledger.items | theirs.items
+        ledger.delete(self.old, 3)
+        self.replace_stream(self.old, "resumed")
+        self.assert_run_refuses(mirror, r'overwrite or delete 2 of the items .* such as .*"[27]\.5".*--remove-extra')
+        self.assertNotIn("comparing", mirror.do("run", "--once", code=1))
+        self.assertIn("another program has written", mirror.do("status", code=1))
+        self.assertIn("3 differ", mirror.do("verify", "--repair", code=1))
+        mirror.do("run", code=1)
+        self.check_items(theirs, self.new)
+        mirror.do("verify", "--repair", "--remove-extra", code=1)
+        self.follow_and_stop(mirror)
+        self.check_items(ledger, self.old, self.new)
+
+        time.sleep(CLOCKS_DIFFER_S)  # The consent is used up, and the mirror's own later write hides nothing.
+        self.fill_namesake(self.new, "resumed", 8)
+        time.sleep(CLOCKS_DIFFER_S)
+        ledger.put(self.old, 1)
+        self.follow_and_stop(mirror)
+        self.replace_stream(self.old, "resumed")
+        self.assertIn("delete 1 of the items", mirror.do("run", "--once", code=1))
+
+    def test_a_reversed_copy_spares_an_old_table_that_is_still_in_use(self) -> None:
+        ledger, mirror = self.begin("copied", 3)
+        self.old.allow(read="copied", write="copied")
+        mirror.do("run", "--once")
+        time.sleep(CLOCKS_DIFFER_S)
+        ledger.put(self.old, 1, 7)
+        self.new.cluster.fastpath("table", "update", "copied", "--stream", "keys")
+        mirror.do("reverse")
+        self.assert_run_refuses(mirror, "overwrite or delete 2 of the items")
+        self.check_items(ledger, self.old)
 
     def test_options_come_before_variables(self) -> None:
         _, mirror = self.begin("options", 1)

@@ -447,6 +447,36 @@ TEST_F(Mirror, ADayAwayIsAGap) {
   }
 }
 
+// This target cannot tell when an item was written.
+TEST_F(Mirror, AfterADayAwayItDeletesOnlyWithConsent) {
+  ASSERT_TRUE(Follow());
+  ASSERT_EQ(Finish(command->setup, {}), absl::OkStatus());
+  ASSERT_EQ(runner->Result(), absl::OkStatus());
+  from.Put("late");
+  to.Put("k1", Count(1));
+  ahead_ms = 24 * kHour_ms;
+  ASSERT_EQ(Reverse(command->setup, nullptr), absl::OkStatus());
+  EXPECT_THAT(Said(Refusal(from, to)), HasSubstr("delete 1 of the items in shop at http://from"));
+  const int scans = from.calls("Scan");
+  EXPECT_THAT(Said(Refusal(from, to)), HasSubstr("--remove-extra"));
+  EXPECT_EQ(from.calls("Scan"), scans);
+  EXPECT_EQ(from.calls("BatchWriteItem"), 0);
+  to.Put("late");
+  EXPECT_EQ(Verify(command->setup, true).value().differing, 1);
+  EXPECT_TRUE(Follow());
+}
+
+TEST_F(Mirror, ARepairSparesTheLateWritesThatWereFound) {
+  ASSERT_TRUE(Follow());
+  ASSERT_EQ(Finish(command->setup, {}), absl::OkStatus());
+  ASSERT_EQ(runner->Result(), absl::OkStatus());
+  from.Delete("k1");
+  ASSERT_EQ(Reverse(command->setup, nullptr), absl::OkStatus());
+  to.SetStream(true);
+  EXPECT_THAT(Said(Refusal(from, to)), HasSubstr(R"(such as {"id":{"S":"k1"}})"));
+  EXPECT_FALSE(from.items().contains("k1"));
+}
+
 TEST_F(Mirror, AClosedStreamIsOpenedOnlyOnRequest) {
   ASSERT_TRUE(Follow());
   from.SetStream(false);
