@@ -65,6 +65,9 @@ class Everything(unittest.TestCase):
         self.workloads += [kind(world, world.east, SEED) for kind in (Orders, Drafts)]
         for workload in self.workloads:
             workload.set_up()
+        if "allow-overwrite" in subprocess.check_output([world.pair.programs / "fastpath-pair", "--help"], text=True):
+            self.assertIn("1 such item", world.pair.run("run").stderr)
+            world.pair.do("allow-overwrite", "orders")
         world.pair.start()
         eventually("the pair has made its tables", lambda: world.pair.run("status").stdout.count(" live ") == 2, interval_s=0.3)
         for table in ARCHIVED:

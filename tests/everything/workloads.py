@@ -157,12 +157,15 @@ class Likes(Workload):
 
 
 class Orders(Workload):
-    """Rows of PostgreSQL, which the pair projects."""
+    """Rows of PostgreSQL, which the pair projects. The first one needs consent to replace a program's item."""
 
     table, local = "orders", False
 
     def set_up(self):
-        self.world.postgres.run("CREATE TABLE orders (id text PRIMARY KEY, step int)")
+        self.world.postgres.run(f"CREATE TABLE orders (id text PRIMARY KEY, step int); INSERT INTO orders VALUES ('{self.keys[0]}', 0)")
+        self.states = [{self.keys[0]: {"step": 0}}]
+        self.region.fastpath("table", "create", self.table, "--partition-key=id:S")
+        self.sdk.write("put_item", TableName=self.table, Item={"id": {"S": self.keys[0]}, "step": {"N": "-1"}})
 
     def write(self, state, changes):
         for key, item in changes.items():
