@@ -150,7 +150,8 @@ void AddMode(CLI::App& app, Exit& exit) {
                  "Leave the mode fastpath although values differ; the next leader's values stay");
   added
       .add_option("--confirm", command->confirm,
-                  "The entity's name again, for the mode fastpath-only")
+                  "The entity's name again, for the mode fastpath-only, or to protect the "
+                  "attributes of other entities too")
       ->type_name("ENTITY");
   added.add_flag("--json", command->json, "Print one JSON object per entity");
   added.footer(kModesFooter);

@@ -26,6 +26,8 @@ std::vector<Claimant> Mappings::ClaimantsOf(const api::Table& table) const {
     // A mode protects the attributes on an operator's command.
     if (!std::ranges::find(config_.mappings, entry.name(), &Mapping::name)->protect)
       claims.protects.clear();
+    // During a search, a running mapping's new drafts would not be owed. Only `check` makes it.
+    if (!claims.new_keys) claims.drafts.clear();
     if (!claims.empty())
       claimants.push_back({std::make_shared<Binding>(binding), entry.record(), std::move(claims)});
   }
@@ -73,6 +75,7 @@ Names Mappings::ClearClaims(const api::Table& table, std::vector<MappingState*>&
       entry.OnClearance(*answer, Clock::now());
     } else {
       Names withheld = NamesWithout(claimants[i].claims.writes, entry.record().led);
+      for (const std::string& name : claimants[i].claims.undrafts) withheld.push_back(name);
       entry.OnOpenSearch(std::move(withheld), Words(answer.status()), Clock::now());
     }
   }

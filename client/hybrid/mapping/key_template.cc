@@ -31,12 +31,16 @@ absl::StatusOr<KeyTemplate> KeyTemplate::Parse(std::string_view text) {
     parsed.columns_.emplace_back(text.substr(1, end - 1));
     text.remove_prefix(end + 1);
   }
-  if (parsed.columns_.empty()) {
-    return absl::InvalidArgumentError(
-        "it names no column, so all rows would be one item: write {id} for the column id");
-  }
+  if (parsed.columns_.empty() && literal.empty())
+    return absl::InvalidArgumentError("a key must not be empty: write {id} for the column id");
   parsed.literals_.push_back(std::move(literal));
   return parsed;
+}
+
+bool KeyTemplate::CanMeet(const KeyTemplate& other) const {
+  if (constant() && other.constant()) return prefix() == other.prefix();
+  return (!other.constant() && prefix().starts_with(other.prefix())) ||
+         (!constant() && other.prefix().starts_with(prefix()));
 }
 
 absl::StatusOr<std::string> KeyTemplate::Fill(const std::vector<std::string>& texts) const {

@@ -258,12 +258,37 @@ Taker TakeCacheTimes(const TomlFile& file, CacheTimes& out) {
   };
 }
 
+absl::Status CheckConstants(const std::vector<KeyRule>& key) {
+  if (std::ranges::all_of(key, &KeyTemplate::constant, &KeyRule::columns)) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        key[0].place,
+        ": the key names no column, so all rows would be one item: write {id} for the column id"));
+  }
+  for (size_t part = 0; part < key.size(); ++part) {
+    const KeyRule& rule = key[part];
+    if (!rule.columns.constant()) continue;
+    const std::string& text = rule.columns.prefix();
+    const size_t limit = part == 0 ? model::kPartitionKeyLimitBytes : model::kSortKeyLimitBytes;
+    if (text.size() > limit) {
+      return absl::InvalidArgumentError(absl::StrCat(rule.place, ": the constant has ", text.size(),
+                                                     " bytes, and may have ", limit));
+    }
+    const absl::StatusOr<model::Number> number = model::Number::Parse(text);
+    if (rule.form == Form::kNumber && (!number.ok() || number->ToString() != text)) {
+      return absl::InvalidArgumentError(
+          absl::StrCat(rule.place, ": \"", text, "\" is not the usual text of a number"));
+    }
+  }
+  return absl::OkStatus();
+}
+
 // Checks that need the whole block.
 absl::Status CheckBlock(const Mapping& mapping) {
   const auto refuse = [](const std::string& place, const std::string& what) {
     return absl::InvalidArgumentError(absl::StrCat(place, ": ", what));
   };
   if (mapping.key.empty()) return refuse(mapping.place, "the key needs an attribute");
+  if (absl::Status bad = CheckConstants(mapping.key); !bad.ok()) return bad;
   if (mapping.attributes && (!mapping.leave.empty() || !mapping.as.empty())) {
     return refuse(mapping.place,
                   "leave and as are for mappings without attributes, which take every column");

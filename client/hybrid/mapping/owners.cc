@@ -11,10 +11,7 @@ namespace fastpath::hybrid {
 bool CanMeet(const Mapping& a, const Mapping& b) {
   if (a.into != b.into) return false;
   for (size_t part = 0; part < std::min(a.key.size(), b.key.size()); ++part) {
-    const std::string& left = a.key[part].columns.prefix();
-    const std::string& right = b.key[part].columns.prefix();
-    const size_t shared = std::min(left.size(), right.size());
-    if (left.compare(0, shared, right, 0, shared) != 0) return false;
+    if (!a.key[part].columns.CanMeet(b.key[part].columns)) return false;
   }
   return true;
 }

@@ -9,7 +9,7 @@
 namespace fastpath::hybrid {
 
 // Whether both can make the same item. Keys with different beginnings, such as "ORDER#{id}" and
-// "CUSTOMER#{id}", never do.
+// "CUSTOMER#{id}", never do. Nor do those with different constants.
 bool CanMeet(const Mapping& a, const Mapping& b);
 
 // FailedPrecondition: two mappings own the same attribute, and can make the same item. The last

@@ -80,12 +80,14 @@ class Move {
   }
 
   absl::Status KeepLeader() {
+    absl::Status status;
     if (!now().chosen && !mapping_.protect) {
+      if (!request_.confirmed) status = CheckProtection(session_, mapping_);
+      if (!status.ok()) return status;
       session_.Say(
           absl::StrCat("programs can no longer write the mapped attributes in any item of ",
                        mapping_.into, ", also under keys that are not this mapping's"));
     }
-    absl::Status status;
     if (request_.to == Mode::kFastpathReads) status = session_.AwaitCopy(mapping_.name);
     if (status.ok()) status = Save(request_.to, std::nullopt);
     if (status.ok()) status = Enforce();

@@ -16,7 +16,8 @@ struct MoveRequest {
   Mode to = Mode::kPostgres;
   uint64_t compared_reads = 100'000;  // Demanded before the leader changes.
   bool accept_differences = false;    // Only for leaving the mode `fastpath`.
-  bool confirmed = false;             // The user knows that `fastpath-only` has no way back.
+  // The user knows that `fastpath-only` has no way back, or that the first mode protects all items.
+  bool confirmed = false;
 };
 
 // Also finishes or cancels an interrupted move. An error says whether writes are still paused.

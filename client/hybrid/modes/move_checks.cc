@@ -1,12 +1,20 @@
 #include "client/hybrid/modes/move_checks.h"
 
+#include <algorithm>
+#include <memory>
+#include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/projector/notes.h"
+#include "client/hybrid/setup/foreign_values.h"
 #include "client/hybrid/state/compared.h"
+#include "client/hybrid/verify/report.h"
+#include "client/hybrid/workers/stop.h"
 #include "client/hybrid/write_behind/write_rows.h"
+#include "client/pages.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -36,7 +44,64 @@ absl::Status CheckAlone(const PairConfig& config, const Modes& modes, const Mapp
   return absl::OkStatus();
 }
 
+// Fastpath would owe every change of another entity's item, and PostgreSQL could take none. Without
+// a constant, such an item may be a stray one that no program writes.
+absl::Status CheckOnlyEntity(ModeSession& session, const EntityTable& table) {
+  const Mapping& mapping = table.mapping();
+  std::vector<client::Path> paths;
+  for (const KeyRule& rule : mapping.key)
+    paths.push_back(client::Path{client::Path::Step(rule.attribute)});
+  client::Pages pages(session.client(), mapping.into, client::ScanOptions().Projection(paths));
+  while (!pages.done()) {
+    if (session.options().stop.stop_requested()) return StoppedError();
+    const client::Result<client::Page> page = pages.Next().Wait();
+    if (!page.ok()) return ToStatus(page.failure(), absl::StrCat("scan ", mapping.into));
+    for (const client::Item& item : page->items) {
+      client::Key key(mapping.into, *item.Find(mapping.key.front().attribute));
+      if (mapping.key.size() > 1) key.sort = *item.Find(mapping.key.back().attribute);
+      if (table.KeyTexts(key).ok()) continue;
+      const std::string clash =
+          absl::StrCat("the table ", mapping.into, " has items of other entities, such as ",
+                       KeyText(mapping, {key}), ", and all their changes would be set aside");
+      if (std::ranges::any_of(mapping.key, &KeyTemplate::constant, &KeyRule::columns)) {
+        return Objection("Fastpath cannot lead ", mapping.name, ": ", clash,
+                         ". Give it a table of its own");
+      }
+      session.Say("warning: " + clash);
+      return absl::OkStatus();
+    }
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
+
+absl::Status CheckProtection(ModeSession& session, Mapping mapping) {
+  mapping.protect = true;
+  const absl::StatusOr<EntityTable> table =
+      EntityTable::Read(session.postgres(), session.client(), mapping);
+  absl::StatusOr<Claimant> claimant =
+      table.ok() ? ReadClaimant(session.records(), std::make_shared<Binding>(table->binding()))
+                 : table.status();
+  if (absl::IsFailedPrecondition(claimant.status())) return absl::OkStatus();  // It is stopped.
+  if (!claimant.ok()) return claimant.status();
+  const Claims all = claimant->claims;
+  claimant->claims = {.space = all.space,
+                      .prefixes = all.prefixes,
+                      .protects = all.protects,
+                      .other_keys_only = true};
+  const PairConfig::Postgres& server = session.config().postgres;
+  PostgresOptions options{.url = server.url, .password_file = server.password_file};
+  options.stop_token = session.options().stop;
+  const auto found = SearchForeignValues(options, session.records(), {*claimant});
+  if (!found.ok()) return found.status();
+  const std::optional<Hazard>& refusal = found->front().refusal;
+  if (!refusal) return absl::OkStatus();
+  return Objection("with a mode, ", refusal->what,
+                   ". To keep them writable, give the mapping's attributes other names. To protect "
+                   "them too, add: --confirm ",
+                   mapping.name);
+}
 
 absl::Status CheckMove(const PairConfig& config, const Modes& modes, const Mapping& mapping,
                        const MoveRequest& request) {
@@ -79,6 +144,7 @@ absl::Status CheckReadyToLead(ModeSession& session, const EntityTable& table) {
                      "`, which no column has, and PostgreSQL could not refill them. ",
                      "Remove `ttl` from the mapping and from the table first");
   }
+  if (absl::Status alone = CheckOnlyEntity(session, table); !alone.ok()) return alone;
   return CheckWritable(session.postgres(), table, Led::kRows);
 }
 

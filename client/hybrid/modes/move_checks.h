@@ -13,6 +13,8 @@ namespace fastpath::hybrid {
 // Whether the file and the record allow the move.
 absl::Status CheckMove(const PairConfig& config, const Modes& modes, const Mapping& mapping,
                        const MoveRequest& request);
+// Whether items of other entities lack the mapping's attributes, which a mode protects by name.
+absl::Status CheckProtection(ModeSession& session, Mapping mapping);
 // Whether both stores are ready for Fastpath to lead.
 absl::Status CheckReadyToLead(ModeSession& session, const EntityTable& table);
 // Whether enough reads were compared for the other store to lead.

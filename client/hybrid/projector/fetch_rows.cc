@@ -22,13 +22,14 @@ class Fetching {
   absl::StatusOr<FetchedRows> Run(const KeyReader& reader, std::span<const client::Key> keys) && {
     std::vector<Sought> sought;
     for (size_t i = 0; i < keys.size(); ++i) {
+      const auto split = reader.Split(keys[i]);
+      if (!split) continue;
       Texts names;
       Texts values;
-      for (const auto& [column, text] : reader.Split(keys[i])) {
+      for (const auto& [column, text] : *split) {
         names.push_back(Postgres::QuoteName(relation_.columns[column].name));
         values.push_back(postgres_.Quote(text));
       }
-      if (names.empty()) continue;
       columns_ = absl::StrJoin(names, ", ");
       sought.push_back({i, absl::StrCat("(", absl::StrJoin(values, ", "), ")")});
     }
@@ -48,7 +49,7 @@ class Fetching {
     std::string sql =
         absl::StrCat("ROLLBACK TO SAVEPOINT fastpath_fetch; ", InZone(relation_.time_zone),
                      "SELECT ", QuotedColumns(relation_), " FROM ", QuotedTable(relation_));
-    if (!keys.empty()) {
+    if (!keys.empty() && !columns_.empty()) {
       const auto add = [](std::string* out, const Sought& key) { *out += key.values; };
       absl::StrAppend(&sql, " WHERE (", columns_, ") IN (", absl::StrJoin(keys, ", ", add), ")");
     }
@@ -89,7 +90,7 @@ class Fetching {
 
   Postgres& postgres_;
   const Relation& relation_;
-  std::string columns_;
+  std::string columns_;  // Empty for a constant partition key, whose partition has all rows.
   FetchedRows fetched_;
 };
 
@@ -117,6 +118,7 @@ absl::StatusOr<bool> HasPartitionIndex(Postgres& postgres, const Binding& bindin
   std::set<std::string> names;
   for (const std::string& column : binding.mapping.mapping().key.front().columns.columns())
     names.insert(postgres.Quote(NameInRoot(binding, column)));
+  if (names.empty()) return true;
   const Relation& root = binding.plan ? binding.plan->tables.front().relation : binding.relation;
   const absl::StatusOr<Rows> rows = postgres.Query(
       absl::StrCat("SELECT FROM pg_catalog.pg_index WHERE indrelid = ", root.id,

@@ -263,7 +263,8 @@ client::ScanOptions ScanFor(Pass pass, const Mapping& rules, const Sweeps& sweep
   const std::vector<std::string>& prefixes = sweeps.front().task().prefixes;
   client::Condition own;
   for (size_t i = 0; alone && i < std::min(prefixes.size(), paths.size()); ++i) {
-    if (!prefixes[i].empty()) own = own && client::Attr(paths[i]).BeginsWith(prefixes[i]);
+    if (prefixes[i].empty() || rules.key[i].form == Form::kNumber) continue;
+    own = own && client::Attr(paths[i]).BeginsWith(prefixes[i]);
   }
   if (alone && pass == Pass::kLeftDrafts) {
     const std::vector<std::string>& owned = sweeps.front().task().binding->mapping.owned();

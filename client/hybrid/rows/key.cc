@@ -20,6 +20,7 @@ using client::Value;
 constexpr char kMark[] = "\x01";  // Stands for a column.
 
 std::vector<std::string> LiteralsOf(const KeyTemplate& key) {
+  if (key.constant()) return {key.prefix()};
   const absl::StatusOr<std::string> filled =
       key.Fill(std::vector<std::string>(key.columns().size(), kMark));
   if (!filled.ok()) return {};
@@ -33,6 +34,7 @@ bool Cut(std::string_view text, const std::vector<std::string>& literals,
          std::vector<std::string>& columns) {
   if (literals.empty() || !text.starts_with(literals.front())) return false;
   text.remove_prefix(literals.front().size());
+  if (literals.size() == 1) return text.empty();
   for (size_t i = 1; i + 1 < literals.size(); ++i) {
     const size_t end = text.find(literals[i]);
     if (end == std::string_view::npos) return false;
@@ -81,6 +83,14 @@ std::string KeyBytes(const client::Key& key) {
   return bytes;
 }
 
+bool HasConstantsOf(const Mapping& mapping, const client::Key& key) {
+  const auto fits = [](const KeyRule& rule, const Value& value) {
+    return !rule.columns.constant() || KeyValueText(value) == rule.columns.prefix();
+  };
+  return fits(mapping.key.front(), key.partition) &&
+         (!key.sort || fits(mapping.key.back(), *key.sort));
+}
+
 KeyReader::KeyReader(BindingPtr binding) : binding_(std::move(binding)) {
   const std::vector<Column>& columns = binding_->relation.columns;
   for (const KeyRule& rule : binding_->mapping.mapping().key) {
@@ -107,12 +117,13 @@ bool KeyReader::MakesKey(const Row& row, const client::Key& key) const {
   return made.ok() && made->size() == 1 && KeyBytes(made->front().key) == KeyBytes(key);
 }
 
-std::vector<std::pair<size_t, std::string>> KeyReader::Split(const client::Key& key) const {
+std::optional<std::vector<std::pair<size_t, std::string>>> KeyReader::Split(
+    const client::Key& key) const {
   std::vector<std::pair<size_t, std::string>> split;
   for (size_t i = 0; i < parts_.size() && (i == 0 || key.sort); ++i) {
     std::vector<std::string> texts;
     const Value value = i == 0 ? key.partition : key.sort.value_or(key.partition);
-    if (!Cut(KeyValueText(value), parts_[i].literals, texts)) return {};
+    if (!Cut(KeyValueText(value), parts_[i].literals, texts)) return std::nullopt;
     for (size_t j = 0; j < texts.size(); ++j)
       split.emplace_back(parts_[i].columns[j], std::move(texts[j]));
   }

@@ -25,6 +25,8 @@ struct RowKey {
 std::string KeyValueText(const client::Value& value);
 // A map key: equal only for equal keys.
 std::string KeyBytes(const client::Key& key);
+// False: the key is another entity's, because it lacks a constant of the mapping's keys.
+bool HasConstantsOf(const Mapping& mapping, const client::Key& key);
 
 class KeyReader {
  public:
@@ -39,8 +41,8 @@ class KeyReader {
   std::optional<RowKey> ReadOfRow(const client::Item& item) const;
   bool IsOfRow(const RowKey& key) const;
   // The columns and texts from which the templates would make this key, or this partition key if it
-  // lacks its sort key. A text may be no value of its column. Empty: the templates do not match.
-  std::vector<std::pair<size_t, std::string>> Split(const client::Key& key) const;
+  // lacks its sort key. A text may be no value of its column. Nothing: the templates do not match.
+  std::optional<std::vector<std::pair<size_t, std::string>>> Split(const client::Key& key) const;
   // Whether a key may also stand for a row that these texts do not find, as 7 does for "007".
   bool IsAmbiguous() const;
 

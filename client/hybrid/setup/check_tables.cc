@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "client/hybrid/mapping/limits.h"
 #include "client/hybrid/postgres/texts.h"
@@ -30,6 +31,32 @@ constexpr char kLaterChanges[] =
     "PostgreSQL refuses SET UNLOGGED of a published table. If a migration leaves one without a "
     "usable replica identity, its UPDATE and DELETE fail until it is taken out of the publication; "
     "a running pair does that if it owns the publication";
+
+// The settings of a table go by the names of attributes, whatever key an item has.
+void NoteOtherEntities(const BoundMapping& bound, Names& notes) {
+  const Mapping& mapping = bound.mapping();
+  if (const KeyRule& first = mapping.key.front(); first.columns.constant()) {
+    notes.push_back(absl::StrCat("mapping ", mapping.name, " has the constant partition key ",
+                                 InQuotes(first.columns.prefix()),
+                                 ", so one group holds all its items. A column needs braces"));
+  }
+  const auto has_prefix = [](const KeyRule& rule) { return !rule.columns.prefix().empty(); };
+  if (std::ranges::none_of(mapping.key, has_prefix)) return;
+  Names drafts;
+  for (const AttributeRule& rule : mapping.write_behind) drafts.push_back(rule.attribute);
+  Names effects;
+  if (mapping.protect && !bound.owned().empty())
+    effects.push_back("programs cannot write " + absl::StrJoin(bound.owned(), ", "));
+  if (!drafts.empty())
+    effects.push_back("their values of " + absl::StrJoin(drafts, ", ") +
+                      " are set aside as drafts");
+  if (!mapping.ttl_attribute().empty())
+    effects.push_back("they expire by " + mapping.ttl_attribute());
+  if (mapping.fresh) effects.emplace_back("their consistent reads need the daemon");
+  if (effects.empty()) return;
+  notes.push_back(absl::StrCat("mapping ", mapping.name, " also affects items of ", mapping.into,
+                               " with other keys: ", Printable(absl::StrJoin(effects, "; "))));
+}
 
 class TableChecker {
  public:
@@ -154,7 +181,9 @@ class TableChecker {
       for (const Hazard& hazard : proof->hazards) Add(hazard, "", /*optional=*/false);
       if (proof->hazards.empty())
         found_.fine.push_back(absl::StrCat("mapping ", mapping.name, " fits"));
-      if (proof->rules) bound.push_back(&rules.emplace_back(*proof->rules));
+      if (!proof->rules) continue;
+      bound.push_back(&rules.emplace_back(*proof->rules));
+      NoteOtherEntities(rules.back(), found_.notes);
     }
     for (const Names& broken : {BrokenLimits(options_.mappings), BrokenLimits(bound)}) {
       for (const std::string& what : broken) Add({.what = what}, "", /*optional=*/false);

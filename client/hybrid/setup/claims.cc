@@ -23,7 +23,9 @@ bool Claims::Covers(const Claims& other) const {
   return space == other.space && prefixes == other.prefixes && (new_keys || !other.new_keys) &&
          NamesWithout(other.writes, writes).empty() &&
          NamesWithout(other.protects, protects).empty() &&
-         NamesWithout(other.expires, expires).empty();
+         NamesWithout(other.expires, expires).empty() &&
+         NamesWithout(other.drafts, drafts).empty() &&
+         NamesWithout(other.undrafts, undrafts).empty();
 }
 
 // Records of the first releases have only the shape, which also covers the columns.
@@ -46,12 +48,19 @@ Claims ClaimsOf(const Binding& binding, const api::Table& table, const MappingRe
   claims.new_keys = claims.new_table || !HasSameKeys(binding, record);
 
   Names owned = binding.mapping.owned();
-  const auto& drafts = table.write_behind().attributes();  // PostgreSQL has their values.
-  if (!claims.new_keys) owned = NamesWithout(std::move(owned), {drafts.begin(), drafts.end()});
+  const auto& drafts = table.write_behind().attributes();
+  if (!claims.new_keys) {
+    owned = NamesWithout(std::move(owned), {drafts.begin(), drafts.end()});
+    claims.undrafts = NamesWithout(NamesWithout(binding.mapping.owned(), owned), record.led);
+  }
   claims.writes = claims.new_keys ? owned : NamesWithout(owned, record.led);
+  // A restore and a `drop` leave the table without the drafts that it had.
+  const bool resumes =
+      claims.new_table ? HasSameRules(binding, record) : table.has_write_behind() && drafts.empty();
   for (const AttributeRule& draft : mapping.write_behind) {
-    if (claims.new_keys && mapping.Seeds() && std::ranges::count(drafts, draft.attribute) == 0)
-      claims.seeds.push_back(draft.attribute);
+    if (std::ranges::count(drafts, draft.attribute) > 0) continue;
+    if (claims.new_keys && mapping.Seeds()) claims.seeds.push_back(draft.attribute);
+    if (!resumes) claims.drafts.push_back(draft.attribute);
   }
   const auto& guarded = table.protected_attributes();
   if (mapping.protect) claims.protects = NamesWithout(owned, {guarded.begin(), guarded.end()});

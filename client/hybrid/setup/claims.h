@@ -22,8 +22,14 @@ struct Claims {
   Names seeds;             // Drafts that it would replace when it gets their rows.
   Names protects;          // Attributes that programs could no longer change in any item.
   Names expires;           // The attribute by which all items would begin to expire, if any.
+  Names drafts;            // Attributes that all items would begin to owe.
+  Names undrafts;          // Drafts that it would project. Only those that are owed can be lost.
+  bool other_keys_only = false;  // Items whose keys fit the mapping do not count.
 
-  bool empty() const { return !new_keys && writes.empty() && protects.empty() && expires.empty(); }
+  bool empty() const {
+    return !new_keys && writes.empty() && protects.empty() && expires.empty() && drafts.empty() &&
+           undrafts.empty();
+  }
   bool Covers(const Claims& other) const;
   bool operator==(const Claims&) const = default;
 };

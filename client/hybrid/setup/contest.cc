@@ -43,6 +43,11 @@ Hazard RefusalOf(const Contest& contest) {
     effects.emplace_back("PostgreSQL's rows would overwrite or remove them");
   if (meets(contest.open.protects)) effects.emplace_back("programs could no longer write them");
   if (meets(contest.open.expires)) effects.emplace_back("their items would expire");
+  if (meets(contest.open.drafts))
+    effects.emplace_back("their changes would be set aside as drafts, which take room");
+  const bool owed = std::ranges::any_of(contest.open.undrafts, [&](const std::string& name) {
+    return contest.written.attributes.contains(name);
+  });
   return {
       cause::kTarget,
       absl::StrCat("mapping ", mapping.name,
@@ -51,7 +56,10 @@ Hazard RefusalOf(const Contest& contest) {
                    most.items, most.items == 1 ? " such item" : " such items", ", for example ",
                    most.example, ". Then ", absl::StrJoin(effects, ", and ")),
       "",
-      absl::StrCat("to keep these values, name another table in `into`",
+      absl::StrCat(owed ? "PostgreSQL lacks these drafts, so keep them in `write_behind` until "
+                          "`fastpath-pair owed` shows none. Otherwise, "
+                        : "",
+                   "to keep these values, name another table in `into`",
                    names.empty() ? "" : ", or leave out or rename " + ShownNames(names),
                    ". To give them up, back the table up and run `fastpath-pair allow-overwrite ",
                    mapping.name, "`", imported)};
@@ -59,9 +67,15 @@ Hazard RefusalOf(const Contest& contest) {
 
 }  // namespace
 
+void Contest::Spread::Add(const client::Value* value) {
+  if (value == nullptr) return;
+  if (!first) first = *value;
+  varies |= *first != *value;
+}
+
 bool Contest::Ended() const {
   const bool claims = takes_bare_keys() || !open.writes.empty() || !open.seeds.empty() ||
-                      !open.protects.empty() || !open.expires.empty();
+                      !open.protects.empty() || !open.expires.empty() || !open.drafts.empty();
   return !claims || std::max(anywhere.items, written.items) >= kCountedItemsLimit;
 }
 
@@ -80,6 +94,8 @@ void Contest::Weigh(const Names& attributes, const client::Key& key, const clien
     if (value != nullptr && column == nullptr) ++fit.null;
     if (value == nullptr && column != nullptr) ++fit.lacking;
     if (value != nullptr && column != nullptr && *value == *column) ++fit.equal;
+    fit.of_items.Add(value);
+    fit.of_rows.Add(column);
   }
 }
 
@@ -90,6 +106,7 @@ void Contest::Keep(const Names& names) {
   if (std::ranges::all_of(written.attributes, kept)) written = {};
   open.new_keys = false;
   open.writes = NamesWithout(std::move(open.writes), names);
+  open.undrafts = NamesWithout(std::move(open.undrafts), names);
   open.seeds.clear();
 }
 
@@ -97,15 +114,18 @@ void Contest::KeepAll(const Names& names) {
   Keep(names);
   open.protects = NamesWithout(std::move(open.protects), names);
   open.expires.clear();
+  open.drafts.clear();
   if (open.protects.empty()) anywhere = {};
 }
 
 // Rows may have changed every value of a column. But a column that is new has never had the items'
-// values, and is NULL where they have one, or has one where they have none.
+// values, and is NULL where they have one, or has one where they have none. Or it has its default
+// in all rows, while the items differ.
 Clearance Contest::Conclude() {
   for (const auto& [name, fit] : fits) {
     if (fit.values.items == 0 || fit.equal > 0) continue;
-    if (fit.null < fit.values.items && fit.lacking == 0) continue;
+    const bool has_default = fit.of_items.varies && !fit.of_rows.varies;
+    if (fit.null < fit.values.items && fit.lacking == 0 && !has_default) continue;
     written.attributes.insert(name);
     if (fit.values.items <= written.items) continue;
     written.items = fit.values.items;

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -23,12 +24,21 @@ struct Contest {
     std::string example;
     std::set<std::string> attributes;
   };
+  // Whether some values differ from each other.
+  struct Spread {
+    std::optional<client::Value> first;
+    bool varies = false;
+
+    void Add(const client::Value* value);  // Null counts for nothing.
+  };
   // How one attribute of the items compares with their rows' column.
   struct Fit {
     Harm values;           // The items that have it.
     uint64_t equal = 0;    // Their column has the same value,
     uint64_t null = 0;     // or is NULL.
     uint64_t lacking = 0;  // Items without it, whose column has a value.
+    Spread of_items;
+    Spread of_rows;
   };
   // The mapping keeps these things if a sample of items fits the rows.
   enum class Sample : uint8_t {
@@ -66,7 +76,7 @@ struct Contest {
   Names sampled;  // The attributes that the sample decides.
   std::vector<std::pair<RowKey, client::Item>> sample;
   Harm written;   // Under the mapping's keys.
-  Harm anywhere;  // By protection or expiry.
+  Harm anywhere;  // By protection, expiry or write-behind.
   Clearance clearance;
 };
 

@@ -19,6 +19,7 @@
 #include "client/hybrid/verify/rows.h"
 #include "client/hybrid/workers/stop.h"
 #include "client/pages.h"
+#include "client/walk/blocking_walk.h"
 #include "partition/model/lost_fences.h"
 
 namespace fastpath::hybrid {
@@ -86,6 +87,7 @@ class ForeignSearch {
       for (size_t i = 0; status.ok() && i < contests_.size(); ++i) status = Recall(contests_[i]);
       if (status.ok()) status = Scan();
     }
+    for (size_t i = 0; status.ok() && i < contests_.size(); ++i) status = CountOwed(contests_[i]);
     if (!status.ok()) return status;
     std::vector<Clearance> clearances;
     for (Contest& contest : contests_) clearances.push_back(contest.Conclude());
@@ -116,7 +118,7 @@ class ForeignSearch {
       if (source.prefixes != contest.open.prefixes) continue;
       contest.clearance.consent = source.consent;
       contest.Keep(source.led);
-      for (Names* names : {&contest.open.protects, &contest.open.expires})
+      for (Names* names : {&contest.open.protects, &contest.open.expires, &contest.open.drafts})
         *names = NamesWithout(std::move(*names), source.consent->everywhere);
     }
     if (contest.open.new_keys && !contest.sampled.empty()) contest.samples = Sample::kProtected;
@@ -151,7 +153,7 @@ class ForeignSearch {
     for (const Contest& contest : contests_) {
       if (contest.takes_bare_keys()) return {};
       for (const Names* each : {&contest.open.writes, &contest.open.seeds, &contest.open.protects,
-                                &contest.open.expires})
+                                &contest.open.expires, &contest.open.drafts})
         names.insert(each->begin(), each->end());
     }
     if (names.size() > kFilteredNamesLimit) return {};
@@ -201,6 +203,43 @@ class ForeignSearch {
     return sampled_ < kSampledItems ? absl::OkStatus() : JudgeSample();
   }
 
+  // PostgreSQL has the values of all other drafts.
+  absl::Status CountOwed(Contest& contest) const {
+    if (contest.open.undrafts.empty()) return absl::OkStatus();
+    client::OwedOptions options;
+    options.Rows(api::ReadOwedRequest::ALL).Limit(kItemsProbedAtOnce).FollowSplits();
+    client::BlockingWalk walk(records_.client());
+    while (const std::optional<WalkStep> step = walk.Next()) {
+      if (options_.stop_token.stop_requested()) return StoppedError();
+      const client::Result<client::OwedPage> page =
+          records_.client()
+              .ReadOwed(table_.name(), step->range.group, options.After(step->after))
+              .Wait();
+      if (!walk.Advance(*step, page)) continue;
+      for (const client::OwedRow& row : page->rows) {
+        Names names = contest.open.undrafts;
+        std::erase_if(names, [&](const std::string& name) { return !row.values.Find(name); });
+        if (!names.empty() && HasPrefixes(row.key, contest.open.prefixes))
+          contest.Add(contest.written, row.key, names);
+      }
+    }
+    return walk.failure() ? ToStatus(*walk.failure(), "read owed rows") : absl::OkStatus();
+  }
+
+  // Returns those of the mapping's new drafts that the item has, and that no mapping would write.
+  Names StrayDrafts(const Contest& contest, const client::Item& item) const {
+    Names names = contest.open.drafts;
+    std::erase_if(names, [&](const std::string& name) {
+      const auto writes = [&](const Contest& each) {
+        return std::ranges::count(each.mapping().write_behind, name, &AttributeRule::attribute) >
+                   0 &&
+               each.keys.ReadOfRow(item);
+      };
+      return item.Find(name) == nullptr || std::ranges::any_of(contests_, writes);
+    });
+    return names;
+  }
+
   std::vector<Contested> ContestedOf(const Contest& contest,
                                      std::span<const client::Item> items) const {
     const Mapping& mapping = contest.mapping();
@@ -210,6 +249,8 @@ class ForeignSearch {
       Contested each{&item, client::Key(mapping.into, *item.Find(mapping.key[0].attribute))};
       if (mapping.key.size() > 1) each.key.sort = *item.Find(mapping.key[1].attribute);
       if (HasPrefixes(each.key, open.prefixes)) each.row = contest.keys.ReadOfRow(item);
+      if (each.row && open.other_keys_only) continue;
+      each.attributes = StrayDrafts(contest, item);
       each.bare = each.row && contest.takes_bare_keys() && item.size() == mapping.key.size();
       for (const Names* names : {&open.writes, &open.seeds, &open.protects, &open.expires}) {
         if (!each.row && (names == &open.writes || names == &open.seeds)) continue;
@@ -265,8 +306,9 @@ class ForeignSearch {
     return written;
   }
 
-  // A query may fail for some rows. Then it finds none.
-  absl::StatusOr<FoundRows> FindRows(const Contest& contest, std::vector<RowKey> keys) {
+  // A query may fail for some rows. Then it finds none, and sets `failed`.
+  absl::StatusOr<FoundRows> FindRows(const Contest& contest, std::vector<RowKey> keys,
+                                     bool* failed = nullptr) {
     if (keys.empty()) return FoundRows();
     if (!postgres_) {
       absl::StatusOr<Postgres> made = Postgres::Connect(options_);
@@ -276,6 +318,7 @@ class ForeignSearch {
     absl::StatusOr<FoundRows> rows =
         RowReader(contest.claimant->binding, contest.keys).Find(*postgres_, keys);
     const bool again = absl::IsUnavailable(rows.status()) || absl::IsCancelled(rows.status());
+    if (failed != nullptr) *failed = !rows.ok();
     return rows.ok() || again ? rows : FoundRows();
   }
 
@@ -293,8 +336,9 @@ class ForeignSearch {
       if (each.row && (weighs(each) || !NamesAmong(each.attributes, asked).empty()))
         keys.push_back(*each.row);
     }
-    const absl::StatusOr<FoundRows> rows = FindRows(contest, std::move(keys));
-    if (!rows.ok()) return rows.status();
+    bool failed = false;
+    const absl::StatusOr<FoundRows> rows = FindRows(contest, std::move(keys), &failed);
+    if (!rows.ok() || failed) return rows.status();  // After a failure any item may have a row.
     const auto& guarded = table_.protected_attributes();
     const Names guessed = NamesWithout(contest.known, {guarded.begin(), guarded.end()});
     for (Contested& each : contested) {
@@ -320,6 +364,9 @@ class ForeignSearch {
     Names wide = NamesAmong(contested.attributes, open.protects);
     for (const std::string& name : NamesAmong(contested.attributes, open.expires)) {
       if (contested.item->Find(name)->is(model::Type::kNumber)) wide.push_back(name);
+    }
+    if (!contested.row) {
+      for (const std::string& name : StrayDrafts(contest, *contested.item)) wide.push_back(name);
     }
     if (!wide.empty()) contest.Add(contest.anywhere, contested.key, wide);
   }
@@ -400,6 +447,7 @@ Consent ConsentFor(const Claimant& claimant) {
                   claims.protects};
   consent.given = true;
   consent.everywhere.insert(consent.everywhere.end(), claims.expires.begin(), claims.expires.end());
+  consent.everywhere.insert(consent.everywhere.end(), claims.drafts.begin(), claims.drafts.end());
   return consent;
 }
 

@@ -1,6 +1,6 @@
 // Searches a table for *foreign values*: those that programs wrote, and that a mapping's claims
-// (claims.h) would overwrite, remove, protect or let expire. Such a mapping needs an operator's
-// consent (state/consents.h).
+// (claims.h) would overwrite, remove, protect, owe or let expire. Such a mapping needs an
+// operator's consent (state/consents.h).
 //
 // A value is not foreign if its item has the fence of a mapping that leads the attribute. And a
 // mapping keeps the attributes that it had, without a look at each item, if

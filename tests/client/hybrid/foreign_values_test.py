@@ -166,6 +166,33 @@ class ForeignValues(seeded.Case):
         self.wait()
         self.assert_rows_and()
 
+    def test_a_draft_that_postgres_lacks_is_not_projected_over(self):
+        self.begin("refused", seeded.BEHIND, rows=1)
+        self.update(2, "SET #v = :v", v=1)
+        pair.eventually("it is set aside", lambda: "1 set aside" in self.daemon.run("owed").stdout)
+        self.edit_config(seeded.BEHIND, "# no drafts\n")
+        self.assert_refused("1 such item, for example id=2", "check")
+        self.await_stop("PostgreSQL lacks these drafts")
+        self.sql("INSERT INTO @ VALUES (2, 'row')")
+        self.edit_config("# no drafts\n", seeded.BEHIND)
+        self.wait()
+        self.assertEqual(self.item(2), {"id": 2, "title": "row", "views": 1})
+        self.update(2, "ADD #v :v", v=1)
+        self.drain()
+        self.edit_config(seeded.BEHIND, "")
+        self.wait()
+        self.assert_rows_and()
+        self.assertEqual(self.item(2)["views"], 2)
+
+    def test_a_failing_query_does_not_make_items_another_writers(self):
+        self.begin("failing", 'attributes = { views = "views" }\n', rows=2)
+        self.table.update_item(Key={"id": 1}, AttributeUpdates={"share": {"Value": 3}})
+        self.table.update_item(Key={"id": 2}, AttributeUpdates={"share": {"Value": 3}})
+        self.daemon.end()
+        self.edit_config("[[mapping]]", '[[mapping]]\nname = "shares"\ninto = "failing"\nkey = { id = "{id}" }\nshared_table = true\n'
+                                        'query = "SELECT f.id, 10 / (f.id - 2) AS share FROM failing f"\n[[mapping]]')
+        self.assertIn("mapping shares would take over", self.daemon.run("check").stdout)
+
     def test_a_new_column_with_the_name_of_a_programs_attribute(self):
         self.begin("migrated", PROTECTED, rows=2)
         self.table.update_item(Key={"id": 1}, AttributeUpdates={"likes": {"Value": 3}})
@@ -264,6 +291,9 @@ class ForeignValues(seeded.Case):
         self.table.update_item(Key={"id": "A#1"}, AttributeUpdates={"likes": {"Value": 3}})
         self.sql("ALTER TABLE @ ADD likes int DEFAULT 0")
         self.assertIn("leave out or rename `likes`", self.daemon.run("run").stderr)
+        for key in ("A#2", "A#3"):
+            self.table.update_item(Key={"id": key}, AttributeUpdates={"likes": {"Value": 4}})
+        self.assertIn("leave out or rename `likes`", self.daemon.run("check").stdout)
         self.sql("ALTER TABLE @ DROP likes")
         self.table.put_item(Item={"id": "A#9", "title": "mine"})
         self.assertIn('1 such item, for example id="A#9"', self.daemon.run("run").stderr)

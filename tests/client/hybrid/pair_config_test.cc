@@ -222,6 +222,26 @@ TEST(PairConfig, MappingsDoNotContradictEachOther) {
               HasSubstr("another ttl attribute than"));
 }
 
+TEST(PairConfig, AConstantMustFitItsPartOfTheKey) {
+  const auto error = [](const std::string& sort) {
+    return ErrorOfLine("key = { PK = 'USER#{id}', SK = " + sort + " }");
+  };
+  EXPECT_THAT(error("''"), HasSubstr("must not be empty"));
+  EXPECT_THAT(error("'" + std::string(1025, 'x') + "'"), HasSubstr("may have 1024"));
+  EXPECT_THAT(error("{ columns = '01', as = 'number' }"), HasSubstr("usual text of a number"));
+  EXPECT_THAT(ErrorOfLine("key = { PK = 'A', SK = 'B' }"), HasSubstr("all rows would be one item"));
+}
+
+TEST(KeyTemplate, AConstantMeetsOnlyTemplatesThatCanGiveIt) {
+  const KeyTemplate constant = *KeyTemplate::Parse("PROFILE");
+  for (const std::string text :
+       {"PROFILE", "{a}", "PRO{a}", "PROFILE{a}", "PRO", "PROFILES", "PROFILE#{a}", "ORDER#{a}"}) {
+    const bool meets = text == "PROFILE" || (text.ends_with('}') && text.find('#') == text.npos);
+    EXPECT_EQ(constant.CanMeet(*KeyTemplate::Parse(text)), meets) << text;
+    EXPECT_EQ(KeyTemplate::Parse(text)->CanMeet(constant), meets) << text;
+  }
+}
+
 TEST(KeyTemplate, FillsInAndKeepsRowsApart) {
   const auto fill = [](const char* text, const std::vector<std::string>& texts) {
     return KeyTemplate::Parse(text)->Fill(texts);

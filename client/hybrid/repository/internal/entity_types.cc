@@ -3,6 +3,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/mapping/suggest.h"
+#include "client/hybrid/rows/key.h"
 #include "client/hybrid/state/records.h"
 #include "client/monitoring/families.h"
 
@@ -141,6 +142,8 @@ Expected<EntityType*> EntityTypes::Of(const client::Key& key) const {
     type = (*type)->Invalid(sorted ? "its key has two values" : "its key has one value");
   } else if (!IsKeyValue(key.partition) || (sorted && !IsKeyValue(*key.sort))) {
     type = (*type)->Invalid("a key's value is a string, a number or bytes");
+  } else if (!HasConstantsOf((*type)->mapping, key)) {
+    type = (*type)->Invalid("the key lacks the constant of the mapping's `key`");
   }
   return type;
 }

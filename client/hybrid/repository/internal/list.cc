@@ -2,6 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/repository/internal/read.h"
+#include "client/hybrid/rows/key.h"
 #include "client/hybrid/state/records.h"
 #include "client/hybrid/state/refill_requests.h"
 #include "client/hybrid/wait/request.h"
@@ -90,7 +91,8 @@ Expected<EntityPtr> EntityOfItem(Request& one, client::Item item, const ReadOpti
   const EntityType& type = one.type;
   one.key.partition = *item.Find(type.mapping.key[0].attribute);
   if (type.mapping.key.size() == 2) one.key.sort = *item.Find(type.mapping.key[1].attribute);
-  if (type.table && !type.table->KeyTexts(one.key).ok()) return EntityPtr();
+  if (type.table ? !type.table->KeyTexts(one.key).ok() : !HasConstantsOf(type.mapping, one.key))
+    return EntityPtr();
   const bool deleted = options.after.deleted && options.after.entity == one.NewToken().entity;
   if (options.latest || deleted) return ReadLatest(one);
   if (IsWhole(one, item)) return type.MakeEntity(std::move(item), 0);

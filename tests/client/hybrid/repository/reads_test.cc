@@ -137,6 +137,25 @@ TEST(Reads, AnEntityThatOthersChangeFastIsNotCached) {
   EXPECT_EQ(app.Read(hot, "draft"), "e from cache");
 }
 
+TEST(Reads, AKeyWithAnotherConstantIsAnotherEntitys) {
+  Process app("profiles");
+  const Key own("profiles", "USER#1", "PROFILE");
+  const Key other("profiles", "USER#1", "PROFILE#2");
+  Must(app->fastpath().Put(
+      "profiles",
+      MakeItem({{"PK", "USER#1"}, {"SK", "PROFILE#2"}, {"version", 1}, {"draft", "theirs"}})));
+  const WriteToken token = Must(app->Save(own, Title("mine"), kNewRow)).token;
+  const Listed listed = Must(app->Query("profiles", "USER#1", {}, {token}));
+  ASSERT_EQ(listed.page->entities.size(), 1);
+  EXPECT_EQ(listed.page->entities[0]->Text("title"), "mine");
+  EXPECT_THAT(app->Get(other), Fails(ErrorClass::kInvalid, "constant"));
+  EXPECT_THAT(app->Save(other, DraftOf("mine"), kAnyVersion),
+              Fails(ErrorClass::kInvalid, "constant"));
+  EXPECT_THAT(app->Delete(other, kAnyVersion), Fails(ErrorClass::kInvalid, "constant"));
+  Must(app->Delete(own, kAnyVersion));
+  EXPECT_EQ(app.ItemOf(other).Text("draft"), "theirs");
+}
+
 TEST(Reads, ASlowQueryDoesNotKeepEntitiesOutOfTheCache) {
   Process app("proposals");
   Process other("proposals");

@@ -29,6 +29,7 @@ CREATE TABLE reused (LIKE proposals INCLUDING ALL);
 CREATE TABLE reused_fresh (LIKE proposals INCLUDING ALL);
 CREATE TABLE stayed (LIKE proposals INCLUDING ALL);
 CREATE TABLE unread (LIKE proposals INCLUDING ALL);
+CREATE TABLE profiles (LIKE proposals INCLUDING ALL);
 CREATE TABLE owned (LIKE proposals INCLUDING ALL);
 CREATE TABLE lines (owner uuid, n int, "odd"".name" jsonb, colour text, PRIMARY KEY (owner, n));
 CREATE TABLE audit (what text UNIQUE DEFERRABLE INITIALLY DEFERRED);
@@ -51,6 +52,12 @@ row_version = "version"
 name = "lines"
 from = "public.lines"
 key = { owner = "{owner}", line = "LINE#{n}" }
+[[mapping]]
+name = "profiles"
+from = "public.profiles"
+key = { PK = "USER#{id}", SK = "PROFILE" }
+row_version = "version"
+write_behind = { draft = "draft" }
 [[mapping]]
 name = "owned"
 from = "public.owned"
