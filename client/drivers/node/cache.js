@@ -109,9 +109,8 @@ class TableCache {
 
 /** @param {Call} get @param {AbortSignal} [signal] */
 function strongRead(get, signal) {
-  const read = new Call(get.link, get.plan, { ...get.parameters, ConsistentRead: true }, false, signal);
-  read.traceHeaders = get.traceHeaders;
-  return read;
+  const parameters = { ...get.parameters, ConsistentRead: true };
+  return new Call(get.link, get.plan, parameters, JSON.stringify(parameters), signal, get.headers);
 }
 
 /** Ends with the flight, or when it has kept other gets waiting for too long. @param {Flight} flight */

@@ -2,9 +2,9 @@
 // invocation id and bytes, and starts while the cluster remembers the first.
 'use strict';
 
-const { randomUUID } = require('node:crypto');
 const { nowMs } = require('./clock');
 const { TooLate } = require('./errors');
+const { crypto } = require('./runtime');
 const { Try } = require('./wire/try');
 
 /** @import { Link, Route } from './sdk/link' */
@@ -18,12 +18,20 @@ const ABORTED = Symbol('aborted');
 const KEY_REFUSED = /^(?:ExpiredToken|UnrecognizedClient)/;
 const NOT_RUN = /^(?:ExpiredToken|InvalidSignature|ProvisionedThroughputExceeded|RequestLimitExceeded|Throttling|UnrecognizedClient)/;
 
+/** Copies of a process from one snapshot would share the cached randomness. @param {Link} link */
+const newId = (link) => crypto.randomUUID({ disableEntropyCache: link.inLambda });
+
+/** Returns nothing if the SDK must write the request. @param {Link} link @param {Plan} plan @param {Json} parameters In the wire's form. */
+function bodyOf(link, plan, parameters) {
+  if (plan.kind.operation === 'TransactWriteItems') parameters.ClientRequestToken ??= newId(link);
+  const body = JSON.stringify(parameters);
+  return body.includes('\\ud') ? undefined : body; // SDKs differ in how they write half a surrogate pair.
+}
+
 class Call {
   tries = 0;
   /** It is finite for a write that was sent. */
   retryUntilMs = Infinity;
-  /** @type {Headers | undefined} */
-  traceHeaders;
   /** The latest one. @type {Answer | undefined} */
   answer;
   /** Whether a try of this write may have taken effect. */
@@ -33,23 +41,23 @@ class Call {
   /** @type {Route | undefined} */
   #route;
 
-  /** @param {Link} link @param {Plan} plan @param {Json} parameters In the wire's form. @param {boolean} writes @param {AbortSignal} [signal] */
-  constructor(link, plan, parameters, writes, signal) {
+  /** @param {Link} link @param {Plan} plan @param {Json} parameters @param {string} body
+   * @param {AbortSignal} [signal] @param {Headers} [headers] For traces, and a hook's user agent. */
+  constructor(link, plan, parameters, body, signal, headers) {
     this.link = link;
     this.plan = plan;
-    this.operation = plan.operation;
+    this.operation = plan.kind.operation;
     this.signal = signal;
-    // Copies of a process from one snapshot would share the cached randomness.
-    this.id = writes ? randomUUID({ disableEntropyCache: link.inLambda }) : undefined;
-    if (this.operation === 'TransactWriteItems') parameters.ClientRequestToken ??= this.id;
+    this.id = plan.kind.writes ? newId(link) : undefined;
     this.parameters = parameters;
-    this.body = JSON.stringify(parameters);
+    this.body = body;
+    this.headers = headers;
   }
 
   /** @param {Route} route @returns {Promise<Json>} */
   async run(route) {
     this.#route = route;
-    if (this.link.inLambda) this.traceHeaders = await this.link.withLambdaHeaders({ ...this.traceHeaders });
+    if (this.link.inLambda) this.headers = await this.link.withLambdaHeaders({ ...this.headers });
     try {
       return (await this.plan.withRetries(this)).output;
     } catch (error) {
@@ -77,16 +85,18 @@ class Call {
       if (signal && error === ABORTED) return link.aborted(signal);
       if (!keyIsCurrent && KEY_REFUSED.test(error?.name)) throw new TooLate(); // This refusal would hide that the write may have run.
       if (error instanceof TooLate) this.tries -= 1;
-      else this.#noteFailure(error, current);
+      else await this.#noteFailure(error, current);
       throw error;
     } finally {
       signal?.removeEventListener('abort', abort);
     }
   }
 
-  /** A try is being written to its socket. */
+  /** A try is being written to its socket. Returns whether that starts the time for retries. */
   noteSent() {
-    if (this.id && this.retryUntilMs === Infinity) this.retryUntilMs = nowMs() + RETRY_WRITES_MS;
+    const isFirst = Boolean(this.id) && this.retryUntilMs === Infinity;
+    if (isFirst) this.retryUntilMs = nowMs() + RETRY_WRITES_MS;
+    return isFirst;
   }
 
   /** Takes the client's current credentials, unless the write could then count twice. Returns false in that case. */
@@ -98,11 +108,12 @@ class Call {
   }
 
   /** @param {any} error @param {Try} tried */
-  #noteFailure(error, tried) {
+  async #noteFailure(error, tried) {
     this.#lastError = error;
     if (this.retryUntilMs < Infinity && !NOT_RUN.test(error?.name)) this.#inDoubt = true;
+    if (tried.bill) await this.link.shareBill(error, tried.bill);
     if (error?.$response) this.link.noteRefusal(error, tried);
   }
 }
 
-module.exports = { Call };
+module.exports = { Call, bodyOf };

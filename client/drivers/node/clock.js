@@ -2,12 +2,11 @@
 // Also the turns of the event loop, which must go on under a test's fake timers.
 'use strict';
 
-const { performance } = require('node:perf_hooks');
-const { setImmediate } = require('node:timers');
+const { perf: { performance }, threads, timers: { setImmediate } } = require('./runtime');
 
 const JUMP_MS = 20; // Smaller differences between the clocks are rounding.
 
-let lastOffsetMs = Date.now() - performance.now();
+let lastOffsetMs = Date.now() - performance?.now();
 let jumpedMs = 0;
 
 /** The monotonic time, plus all forward jumps of the wall clock. @returns {number} */
@@ -21,7 +20,7 @@ function nowMs() {
 
 /** @param {() => void} callback */
 function afterMessage(callback) {
-  const { port1, port2 } = new (require('node:worker_threads').MessageChannel)();
+  const { port1, port2 } = new threads.MessageChannel();
   port1.once('message', () => {
     port1.close();
     callback();

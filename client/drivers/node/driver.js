@@ -1,33 +1,31 @@
-// Replaces a client's `send`. It decides for each call, before anything is sent, whether the driver or the SDK makes it.
+// Lies beneath a client's `send`, and so beneath its mocks and monitors. It decides for each call, before anything is sent,
+// whether the driver or the SDK makes it.
 'use strict';
 
 const { Cache } = require('./cache');
-const { Call } = require('./call');
+const { Call, bodyOf } = require('./call');
 const { NotAcceleratedError, TooManyCallsError } = require('./errors');
+const { lack, warn } = require('./runtime');
+const { Hooks } = require('./sdk/hooks');
 const { Link } = require('./sdk/link');
+const { Plan, kindOf } = require('./sdk/plan');
+const { changesOf, lieBeneath, optionsOf } = require('./sdk/stack');
 
 /** @import { Status, TracedCall } from './index.d.ts' */
 /** @import { Settings } from './options' */
-/** @import { Kind } from './sdk/link' */
+/** @import { Route } from './sdk/link' */
+/** @import { Kind } from './sdk/plan' */
+/** @import { Entry, Handler, Middleware } from './sdk/stack' */
 /** @import { Json } from './sdk/values' */
-/** @typedef {{link: Link, kind: Kind, command: Json, options?: Json, traceparent?: string}} Order What the program has asked for. */
+/** @import { Headers } from './wire/parser' */
+/** @typedef {{link: Link, plan: Plan, last: Handler, signal?: AbortSignal, headers?: Headers}} Order What the program has asked for. */
 
-/** The driver knows one option of `send`: a standard abort signal. @param {Json | undefined} options */
-function knowsOptions(options) {
+/** The driver knows one option of `send`: a standard abort signal. @param {Json | undefined} options @param {Json} context */
+function knowsOptions(options, context) {
   for (const name in options) {
     if (options[name] !== undefined && !(name === 'abortSignal' && options[name] instanceof AbortSignal)) return false;
   }
-  return true;
-}
-
-/** Returns nothing if the SDK must make the call. @param {Order} order */
-function callOf({ link, kind: { plan, writes }, command, options, traceparent }) {
-  if (!plan || link.obstacle || !knowsOptions(options) || options?.abortSignal?.aborted) return undefined;
-  const parameters = plan.encode(command);
-  if (!parameters) return undefined;
-  const call = new Call(link, plan, parameters, writes, options?.abortSignal);
-  if (traceparent) call.traceHeaders = { traceparent };
-  return call.body.includes('\\ud') ? undefined : call; // SDKs differ in how they write half a surrogate pair.
+  return Boolean(options) && !context.__smithy_context?.metricsRecorder;
 }
 
 class Driver {
@@ -37,34 +35,26 @@ class Driver {
   #warned = new Set();
   #client;
   #settings;
-  #ownSend;
+  #changes;
+  #hooks;
   #link;
 
-  /** @param {Json} client @param {Settings} settings */
+  /** With `required`, it throws before it changes the client. @param {Json} client @param {Settings} settings */
   constructor(client, settings) {
     this.#client = client;
     this.#settings = settings;
-    this.#ownSend = Object.hasOwn(client, 'send') ? client.send : undefined;
-    this.#link = new Link(client, this.#sdkSend, settings);
+    this.#changes = changesOf(client.middlewareStack);
+    this.#hooks = new Hooks(client, this.#changes.count, settings.skipMiddleware);
+    this.#link = new Link(client, this.#hooks, settings);
     this.cache = settings.cache.length ? new Cache(settings.cache) : undefined;
-    this.#report(this.#link.obstacle);
-  }
-
-  /** @param {Json} command @param {any} [options] @param {Function} [callback] @returns {Promise<Json> | undefined} */
-  send(command, options, callback) {
-    if (typeof options === 'function') return this.send(command, undefined, options);
-    const link = this.#currentLink();
-    const order = { link, kind: link.kindOf(command), command, options };
-    const output = this.#settings.trace ? this.#traced(order) : this.#run(order);
-    if (!callback) return output;
-    output.then((value) => callback(null, value), (error) => callback(error)).catch(() => {}); // The SDK also ignores a callback's error.
-    return undefined;
+    this.#report();
+    lieBeneath(client, (own) => this.#standIn(own), (next, context) => (args) => this.#observe(next, context, args));
   }
 
   /** @returns {Promise<Status>} */
   async status() {
     const link = this.#currentLink();
-    const reason = link.obstacle ?? await link.refresh().then(() => link.obstacle, String);
+    const reason = this.#obstacle ?? await link.refresh().then(() => link.obstacle, String);
     return {
       accelerated: !reason,
       reason,
@@ -74,56 +64,127 @@ class Driver {
     };
   }
 
-  /** Instrumentation and mocks may replace it at any time. @returns {Function} */
-  get #sdkSend() {
-    return this.#ownSend ?? Object.getPrototypeOf(this.#client).send;
+  get #obstacle() {
+    return this.#link.obstacle ?? this.#hooks.obstacle;
+  }
+
+  #currentHooks() {
+    if (this.#hooks.version !== this.#changes.count || this.#hooks.logger !== this.#client.config.logger) {
+      this.#hooks = new Hooks(this.#client, this.#changes.count, this.#settings.skipMiddleware);
+    }
+    return this.#hooks;
   }
 
   #currentLink() {
-    if (!this.#link.isCurrent(this.#sdkSend)) this.#link = new Link(this.#client, this.#sdkSend, this.#settings);
+    const hooks = this.#currentHooks();
+    if (!this.#link.isCurrent(hooks)) this.#link = new Link(this.#client, hooks, this.#settings);
     return this.#link;
   }
 
-  /** @param {Order} order @returns {Promise<Json>} */
-  async #run(order) {
-    const call = callOf(order);
-    if (!call) return this.#runBySdk(order);
+  /** Returns nothing if the SDK's whole stack must run. @param {Entry[]} own A command's middleware. @returns {Middleware | undefined} */
+  #standIn(own) {
+    const hooks = this.#currentHooks();
+    const key = lack || hooks.obstacle ? 0 : hooks.keyOf(own);
+    if (!key) return undefined;
+    return (last, context) => {
+      const { config } = this.#client;
+      const plan = new Plan(hooks, hooks.layoutOf(key, own), own, context, config);
+      const options = plan.kind.request && optionsOf(last, config.requestHandler);
+      const isPlain = knowsOptions(options, context);
+      /** @type {(args: Json, headers?: Headers) => Promise<Json>} */
+      const run = (args, headers) => {
+        const order = { link: this.#currentLink(), plan, last, signal: options?.abortSignal, headers };
+        if (!isPlain || this.#obstacle || order.signal?.aborted) return this.#handOver(order, plan.layout.every, args);
+        return plan.chain(plan.layout.onInput, (typed) => this.#serialize(order, typed))(args);
+      };
+      return this.#settings.trace ? (args) => this.#traced(plan.kind, args, run) : run;
+    };
+  }
+
+  /** Runs within the SDK's whole stack. @param {Handler} next @param {Json} context @param {Json} args */
+  #observe(next, context, args) {
+    const kind = kindOf(context);
+    const command = context.__smithy_context?.commandInstance;
+    this.#currentLink();
+    if (kind.request && command) this.#hooks.examine(command, this.#client.config);
+    const run = () => this.#bySdk(kind, next, args);
+    return this.#settings.trace ? this.#traced(kind, args, run) : run();
+  }
+
+  /** Stands in the place of the SDK's serializer. @param {Order} order @param {Json} args @returns {Promise<Json>} */
+  async #serialize(order, args) {
+    const { link, plan } = order;
+    const parameters = plan.encode(args.input);
+    const body = parameters && bodyOf(link, plan, parameters);
+    if (!body) return this.#handOver(order, plan.layout.afterInput, args);
     if (this.#pending >= this.#settings.maxPending) {
-      throw new TooManyCallsError(`${call.operation} was not sent, because ${this.#pending} calls have not ended (the option maxPending)`);
+      throw new TooManyCallsError(`${plan.kind.operation} was not sent, because ${this.#pending} calls have not ended (the option maxPending)`);
     }
     this.#pending += 1;
     try {
-      const route = await order.link.refresh();
-      if (!route) return this.#runBySdk(order);
-      this.#calls.accelerated += 1;
-      return await (this.cache ? this.cache.run(call, route) : call.run(route));
+      const route = await link.refresh();
+      if (!route) return this.#handOver(order, plan.layout.afterInput, args);
+      const { onRequest } = plan.layout;
+      return await (onRequest ? this.#show(order, route, parameters, body, onRequest, args) : this.#send(order, route, parameters, body, order.headers));
     } finally {
       this.#pending -= 1;
-      if (call.answer?.bundled) this.#calls.bundled += 1;
     }
   }
 
-  /** @param {Order} order @returns {Promise<Json>} */
-  #runBySdk({ link, kind, command, options }) {
-    this.#report(link.obstacle);
-    this.#calls.sdk += 1;
-    const send = () => this.#sdkSend.call(this.#client, command, options);
-    return this.cache && kind.writes ? this.cache.around(undefined, send) : send();
+  /** Shows the request to the hooks, and then sends it.
+   * @param {Order} order @param {Route} route @param {Json} parameters @param {string} body @param {number[]} hooks @param {Json} args */
+  #show(order, route, parameters, body, hooks, args) {
+    const { link, plan } = order;
+    const { credentials } = this.#client.config;
+    const draft = link.draftOf(plan.kind.operation, body);
+    return plan.chain(hooks, async (built) => {
+      const current = credentials === this.#client.config.credentials ? route : await link.refresh();
+      const change = draft.changeIn(built.request) ?? link.changeIn(plan.context);
+      if (current && !change) return this.#send(order, current, parameters, body, { ...order.headers, ...draft.added });
+      if (change) plan.hooks.obstacle ??= `its middleware changes the request's ${change}`;
+      return this.#handOver(order, plan.layout.afterRequest, built);
+    })({ ...args, request: draft.request });
   }
 
-  /** @param {Order} order */
-  async #traced(order) {
+  /** Stands in the place of the SDK's retries.
+   * @param {Order} order @param {Route} route @param {Json} parameters @param {string} body @param {Headers | undefined} headers */
+  #send({ link, plan, signal }, route, parameters, body, headers) {
+    const call = new Call(link, plan, parameters, body, signal, headers);
+    this.#calls.accelerated += 1;
+    return (this.cache ? this.cache.run(call, route) : call.run(route)).then((output) => {
+      if (call.answer?.bundled) this.#calls.bundled += 1;
+      return { output, response: { statusCode: output.$metadata.httpStatusCode, headers: call.answer?.headers ?? {} } };
+    }, (error) => {
+      if (call.answer?.bundled) this.#calls.bundled += 1;
+      throw error;
+    });
+  }
+
+  /** @param {Order} order @param {number[]} rest The middleware that has not run. @param {Json} args */
+  #handOver({ plan, last }, rest, args) {
+    return this.#bySdk(plan.kind, plan.chain(rest, last), args);
+  }
+
+  /** @param {Kind} kind @param {Handler} handler @param {Json} args @returns {Promise<Json>} */
+  async #bySdk({ writes }, handler, args) {
+    this.#report();
+    this.#calls.sdk += 1;
+    return this.cache && writes ? this.cache.around(undefined, () => handler(args)) : handler(args);
+  }
+
+  /** @param {Kind} kind @param {Json} args @param {(args: Json, headers?: Headers) => Promise<Json>} run */
+  async #traced({ operation }, args, run) {
     /** @type {TracedCall} */
-    const traced = { operation: order.kind.operation, table: order.command?.input?.TableName };
+    const traced = { operation, table: args.input?.TableName };
     const end = this.#guarded(() => this.#settings.trace?.(traced));
     const finish = (/** @type {Json | undefined} */ result, /** @type {Error | undefined} */ error) => {
       const { attempts, requestId } = result?.$metadata ?? {};
       if (typeof end === 'function') this.#guarded(() => end({ error, attempts, cached: attempts === 0, requestId }));
     };
     try {
-      const output = await this.#run({ ...order, traceparent: traced.traceparent });
-      finish(output, undefined);
-      return output;
+      const result = await run(args, traced.traceparent ? { traceparent: traced.traceparent } : undefined);
+      finish(result?.output, undefined);
+      return result;
     } catch (/** @type {any} */ error) {
       finish(error, error);
       throw error;
@@ -139,17 +200,16 @@ class Driver {
     }
   }
 
-  /** @param {string | undefined} obstacle */
-  #report(obstacle) {
-    if (!obstacle) return;
-    const message = `This DynamoDB client is not accelerated: ${obstacle}`;
+  #report() {
+    if (!this.#obstacle) return;
+    const message = `This DynamoDB client is not accelerated: ${this.#obstacle}`;
     if (this.#settings.required) throw new NotAcceleratedError(message);
     this.#warnOnce('FASTPATH_NOT_ACCELERATED', message);
   }
 
   /** @param {string} code @param {string} message */
   #warnOnce(code, message) {
-    if (!this.#warned.has(code)) process.emitWarning(message, { code });
+    if (!this.#warned.has(code)) warn(message, code);
     this.#warned.add(code);
   }
 }

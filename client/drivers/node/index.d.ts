@@ -10,9 +10,9 @@ export interface Options {
   required?: boolean;
   /** Whether calls may share a request, once the server has announced bundles. The default is true. */
   bundles?: boolean;
-  /** The most accelerated calls at a time. A further one fails with `TooManyCallsError`. The default is 10,000. */
+  /** The most accelerated calls at a time. A further one fails with `TooManyCallsError`. The default is 1,000,000. */
   maxPending?: number;
-  /** The names of middleware that accelerated calls may leave out. "send" and "http.request" name wrappers of those functions. */
+  /** The names of middleware that accelerated calls leave out. */
   skipMiddleware?: readonly string[];
   /** Runs at the start of each call. The function that it returns runs at the end. */
   trace?: (call: TracedCall) => ((outcome: Outcome) => void) | void;
@@ -56,7 +56,7 @@ export interface Status {
   pending: number;
 }
 
-/** Changes the client in place, and returns it. */
+/** Changes the client in place, and returns it. Its document clients follow it. A test's mock is returned as it is. */
 export function accelerate<C extends Client>(client: C, options?: Options): C;
 
 /** Examines the client and loads its credentials. It sends nothing to the database. */

@@ -4,33 +4,52 @@
 const { Driver } = require('./driver');
 const { NotAcceleratedError, TooManyCallsError } = require('./errors');
 const { checkedOptions } = require('./options');
+const { warn } = require('./runtime');
 
 /** @import * as api from './index.d.ts' */
 
-/** @type {WeakMap<object, Driver>} */
+const MOCK = "it is no client of AWS's SDK, and was taken for a test's mock";
+
+/** By the stack of middleware, which document clients take from their inner client. @type {WeakMap<object, Driver>} */
 const drivers = new WeakMap();
+/** The clients that `accelerate` has changed. @type {WeakSet<object>} */
+const changed = new WeakSet();
+let hasMetMock = false;
+
+/** @param {any} client */
+const isReal = (client) => client?.config?.serviceId === 'DynamoDB' && typeof client.send === 'function' &&
+  typeof client.middlewareStack?.applyToStack === 'function';
+
+/** A mock may be any object, and a mocked `from` returns nothing. These are surely mistakes. @param {any} client */
+function isMistake(client) {
+  if (client === undefined) return false;
+  const service = client?.config?.serviceId;
+  const isOfSdk2 = typeof (client?.service ?? client)?.api?.serviceId === 'string';
+  return Object(client) !== client || client instanceof Promise || isOfSdk2 || (typeof service === 'string' && service !== 'DynamoDB');
+}
 
 /** @type {typeof api.accelerate} */
 function accelerate(client, options) {
-  const sdk = /** @type {any} */ (client);
-  if (typeof sdk?.send !== 'function' || sdk.config?.serviceId !== 'DynamoDB') {
-    throw new TypeError("accelerate() takes a DynamoDB client or document client of AWS's SDK 3");
+  if (isMistake(client)) throw new TypeError("accelerate() takes a DynamoDB client or document client of AWS's SDK 3");
+  const settings = checkedOptions(options ?? {});
+  if (!isReal(client)) {
+    if (!hasMetMock) warn(`This DynamoDB client is not accelerated: ${MOCK}`, 'FASTPATH_NOT_ACCELERATED');
+    hasMetMock = true;
+  } else if (!changed.has(client)) {
+    const driver = new Driver(client, settings);
+    drivers.set(client.middlewareStack, driver);
+    changed.add(client);
+  } else if (options) {
+    throw new TypeError('this client is already accelerated, so its options cannot change');
   }
-  if (drivers.has(client)) {
-    if (options) throw new TypeError('this client is already accelerated, so its options cannot change');
-    return client;
-  }
-  const driver = new Driver(sdk, checkedOptions(options ?? {}));
-  drivers.set(client, driver);
-  Object.defineProperty(client, 'send', { value: driver.send.bind(driver), writable: true, configurable: true });
   return client;
 }
 
 /** @type {typeof api.status} */
 async function status(client) {
-  return drivers.get(client)?.status() ?? {
+  return drivers.get(client?.middlewareStack)?.status() ?? {
     accelerated: false,
-    reason: 'accelerate() was not called with this client',
+    reason: isReal(client) ? 'accelerate() was not called with this client' : MOCK,
     bundles: false,
     calls: { accelerated: 0, bundled: 0, cached: 0, sdk: 0 },
     pending: 0,
@@ -39,9 +58,9 @@ async function status(client) {
 
 /** @type {typeof api.bust} */
 function bust(client, table, key) {
-  const driver = drivers.get(client);
-  if (!driver) throw new TypeError('bust() takes a client that accelerate() has returned');
-  driver.cache?.bust(table, key);
+  const driver = drivers.get(client?.middlewareStack);
+  if (!driver && (isReal(client) || !hasMetMock)) throw new TypeError('bust() takes a client that accelerate() has returned');
+  driver?.cache?.bust(table, key);
 }
 
 module.exports = { NotAcceleratedError, TooManyCallsError, accelerate, bust, status };

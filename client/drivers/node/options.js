@@ -4,7 +4,7 @@
 /** @import { CacheOptions, Options } from './index.d.ts' */
 /** @typedef {Required<Omit<Options, 'trace' | 'cache'>> & Pick<Options, 'trace'> & {cache: [string, Required<CacheOptions>][]}} Settings */
 
-const MAX_PENDING = 10_000;
+const MAX_PENDING = 1_000_000; // Without the driver, a process runs out of memory before it has so many calls.
 const CACHE_BYTES = 16 << 20;
 
 /** @param {unknown} holds @param {string} name @param {string} rule */

@@ -1,19 +1,21 @@
-// Reads the timeouts and the agent's settings from the SDK's NodeHttpHandler. The functions throw the reason if the driver
-// could not connect as that handler does.
+// Reads the timeouts and the agent's settings from the SDK's NodeHttpHandler. If the driver could not connect as that handler
+// does, or a hook of HTTP would miss it, the handler carries the driver's requests.
 'use strict';
 
-const http = require('node:http');
-const https = require('node:https');
-const net = require('node:net');
+const { http, https, net } = require('../runtime');
 const { Name } = require('../wire/names');
 const { isWrapped } = require('./hooks');
 
+/** @import { Socket, TcpNetConnectOpts } from 'node:net' */
+/** @import { Handle } from '../wire/relay' */
 /** @import { Endpoint } from './rehearsal' */
 /** @import { Json } from './values' */
 /**
  * @typedef {object} Network A time of 0 means no limit.
+ * @property {Handle} [relay] If it is set, the driver has no sockets of its own.
+ * @property {boolean} mocked A mock would not recognise its call within a bundle, and might pass that on to the real server.
  * @property {boolean} secure
- * @property {net.TcpNetConnectOpts} socketOptions They include those of TLS.
+ * @property {TcpNetConnectOpts} socketOptions They include those of TLS.
  * @property {{session?: Buffer}} [resumption] The last session of TLS, unless the agent keeps none.
  * @property {Name} name It looks the host up, unless the agent has a `lookup`.
  * @property {number} maxConnections
@@ -21,7 +23,7 @@ const { isWrapped } = require('./hooks');
  * @property {number} silenceMs
  * @property {number} requestMs
  * @property {(message: string) => void} [warnOfSlowRequest] If it is set, a request goes on after `requestMs`.
- * @property {Set<net.Socket>} sockets The client's `destroy` closes them.
+ * @property {Set<Socket>} sockets The client's `destroy` closes them.
  */
 
 const KNOWN_SETTINGS = new Set([
@@ -29,23 +31,35 @@ const KNOWN_SETTINGS = new Set([
   'socketAcquisitionWarningTimeout', 'socketTimeout', 'throwOnRequestTimeout',
 ]);
 
-/** @param {Json} handler @param {readonly string[]} skipped */
-function checkHandler(handler, skipped) {
-  const stock = Object.hasOwn(Object.getPrototypeOf(handler), 'resolveDefaultConfig') && handler.configProvider;
-  if (!stock || isWrapped(handler.handle, /httpsAgent/)) throw new Error("its requestHandler is not the SDK's NodeHttpHandler");
-  const wrapped = isWrapped(Reflect.get(http.Agent.prototype, 'addRequest'), /freeSockets/) ||
-    [http, https].some(({ request }) => isWrapped(request, /ClientRequest(?:\(url, options, cb\)|, args\)|\(\.\.\.args\))/));
-  if (wrapped && !skipped.includes('http.request')) throw new Error('the function "http.request" of Node.js is wrapped');
+const MAX_RELAYS = 50; // For an agent that does not tell its limit. The SDK's default is the same.
+
+const httpFunctions = () => [
+  http.request, https.request, net.Socket.prototype.connect, http.ClientRequest, Reflect.get(http.Agent.prototype, 'addRequest'),
+];
+
+/** Monitors wrap the outer functions of HTTP. Mocks, such as nock and Mock Service Worker, replace the inner ones. */
+function hooksOfHttp() {
+  const [request, secureRequest, connect, ClientRequest, addRequest] = httpFunctions();
+  const mocked = isWrapped(ClientRequest, /defaultPort/) || isWrapped(addRequest, /maxTotalSockets/);
+  const watched = isWrapped(connect, /lookupAndConnect/) ||
+    [request, secureRequest].some((each) => isWrapped(each, /ClientRequest(?:\(url, options, cb\)|, args\)|\(\.\.\.args\))/));
+  return { mocked, watched };
 }
 
-/** @type {WeakMap<object, Set<net.Socket>>} */
+/** Throws the reason if it is not the SDK's. @param {Json} handler */
+function checkHandler(handler) {
+  const stock = Object.hasOwn(Object.getPrototypeOf(handler), 'resolveDefaultConfig') && handler.configProvider;
+  if (!stock || isWrapped(handler.handle, /httpsAgent/)) throw new Error("its requestHandler is not the SDK's NodeHttpHandler");
+}
+
+/** @type {WeakMap<object, Set<Socket>>} */
 const socketsByHandler = new WeakMap();
 
 /** A document client's `destroy` does nothing, but that of its inner client reaches the handler. @param {Json} handler */
 function socketsOf(handler) {
   const known = socketsByHandler.get(handler);
   if (known) return known;
-  /** @type {Set<net.Socket>} */
+  /** @type {Set<Socket>} */
   const sockets = new Set();
   const destroy = handler.destroy.bind(handler);
   handler.destroy = () => {
@@ -56,14 +70,16 @@ function socketsOf(handler) {
   return sockets;
 }
 
-/** @param {Json} settings @param {boolean} secure @returns {Promise<Json>} */
-async function agentOf(settings, secure) {
-  const agent = secure ? settings.httpsAgent : settings.httpAgent ?? await settings.httpAgentProvider();
+/** It is false, for example, for a proxy's agent. @param {Json} agent @param {boolean} secure */
+function connectsPlainly(agent, secure) {
   const changed = ['addRequest', 'createConnection', 'createSocket'].some((name) => Object.hasOwn(agent, name));
-  if (changed || Object.getPrototypeOf(agent) !== (secure ? https : http).Agent.prototype || agent.options.proxyEnv || agent.options.socketPath) {
-    throw new Error(`its ${secure ? 'httpsAgent' : 'httpAgent'} connects in its own way, for example through a proxy`);
-  }
-  return agent;
+  return !changed && Object.getPrototypeOf(agent) === (secure ? https : http).Agent.prototype && !agent.options.proxyEnv && !agent.options.socketPath;
+}
+
+/** @param {Json} handler @param {any} sample The rehearsed request. @returns {Handle} */
+function relayOf(handler, sample) {
+  const { method, protocol, hostname, port, path } = sample;
+  return (headers, body, abortSignal) => handler.handle(new sample.constructor({ method, protocol, hostname, port, path, headers, body }), { abortSignal });
 }
 
 /** @param {Json} settings */
@@ -81,24 +97,26 @@ function timeoutsOf(settings) {
   };
 }
 
-/** @param {Json} handler @param {Endpoint} endpoint @returns {Promise<Network>} */
-async function networkOf(handler, { secure, hostname, port }) {
+/** @param {Json} handler @param {Endpoint} endpoint @param {Json} sample The rehearsed request. @returns {Promise<Network>} */
+async function networkOf(handler, { secure, hostname, port }, sample) {
   const settings = await handler.configProvider;
-  const unknown = Object.keys(settings).find((name) => settings[name] !== undefined && !KNOWN_SETTINGS.has(name));
-  if (unknown) throw new Error(`its requestHandler has the unknown setting ${unknown}`);
-  const agent = await agentOf(settings, secure);
+  const agent = secure ? settings.httpsAgent : settings.httpAgent ?? await settings.httpAgentProvider();
+  const { mocked, watched } = hooksOfHttp();
+  const isKnown = Object.keys(settings).every((name) => settings[name] === undefined || KNOWN_SETTINGS.has(name));
   const servername = net.isIP(hostname) ? '' : hostname;
   const timeouts = timeoutsOf(settings);
   const name = new Name([timeouts.connectMs, timeouts.silenceMs, timeouts.requestMs]);
   return {
+    relay: mocked || watched || !isKnown || !connectsPlainly(agent, secure) ? relayOf(handler, sample) : undefined,
+    mocked,
     secure,
     name,
     socketOptions: { host: hostname, port, servername, lookup: name.lookup, keepAliveInitialDelay: agent.keepAliveMsecs, ...agent.options },
     resumption: agent.maxCachedSessions ? {} : undefined,
-    maxConnections: Math.min(agent.maxSockets, agent.maxTotalSockets),
+    maxConnections: Math.min(agent.maxSockets, agent.maxTotalSockets) || MAX_RELAYS,
     sockets: socketsOf(handler),
     ...timeouts,
   };
 }
 
-module.exports = { checkHandler, networkOf };
+module.exports = { checkHandler, httpFunctions, networkOf };

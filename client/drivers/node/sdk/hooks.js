@@ -1,82 +1,178 @@
-// Finds the code that a program has put into a client, and that an accelerated call would leave out.
+// A client's middleware, for as long as the program does not change it: which pieces an accelerated call runs, and in what order.
+//
+//   hooks on the input ─► [serializer] ─► hooks on the request ─► [retries, signer, HTTP, deserializer]
+//
+// The driver does the work in brackets. At each of the two places, the SDK can take over without repeating a hook.
 'use strict';
 
-/** @import { Json } from './values' */
-/** @typedef {(args: any) => Promise<any>} Handler */
-/** @typedef {{name?: string, step?: string, toMiddleware?: string, middleware: (next: Handler, context: Json) => Handler}} Entry */
+const { entriesOf, orderOf, probe } = require('./stack');
 
+/** @import { Entry } from './stack' */
+/** @import { Json } from './values' */
+/**
+ * @typedef {object} Layout Its numbers count the client's entries, and then the command's. A list begins with the outermost one.
+ * @property {number[]} every
+ * @property {number[]} onInput
+ * @property {number[]} afterInput
+ * @property {number[] | undefined} onRequest It is absent if no hook wants to see a request.
+ * @property {number[]} afterRequest
+ * @property {number} retry
+ * @property {number} deserializer
+ * @property {number} unmarshaller It is -1 for a plain command.
+ */
+
+/** The SDK's middleware that a command brings along. Older SDKs have all five there. */
+const OF_COMMANDS = [
+  { name: 'DocumentMarshall', relation: 'before', toMiddleware: 'serializerMiddleware' },
+  { name: 'DocumentUnmarshall', relation: 'before', toMiddleware: 'deserializerMiddleware' },
+  { name: 'endpointV2Middleware', relation: 'before', toMiddleware: 'serializerMiddleware' },
+  { name: 'serializerMiddleware', step: 'serialize' },
+  { name: 'deserializerMiddleware', step: 'deserialize' },
+];
 /** The SDK's middleware, whose work the driver does or calls. */
 const KNOWN = new Set([
-  'DocumentMarshall', 'DocumentUnmarshall', 'contentLengthMiddleware', 'deserializerMiddleware', 'endpointV2Middleware',
-  'getUserAgentMiddleware', 'hostHeaderMiddleware', 'httpAuthSchemeMiddleware', 'httpSigningMiddleware', 'loggerMiddleware',
-  'recursionDetectionMiddleware', 'retryMiddleware', 'serializerMiddleware',
+  ...OF_COMMANDS.map(({ name }) => name), 'contentLengthMiddleware', 'getUserAgentMiddleware', 'hostHeaderMiddleware',
+  'httpAuthSchemeMiddleware', 'httpSigningMiddleware', 'loggerMiddleware', 'recursionDetectionMiddleware', 'retryMiddleware',
 ]);
+/** They are slow, and put their results into the call's context. */
+const RESOLVERS = new Set(['httpAuthSchemeMiddleware', 'endpointV2Middleware']);
+/** These hooks on the request need no resolver. Of all others with a name, released programs expect that they keep the SDK. */
+const MONITORS = new Set(['XRaySDKInstrumentation', 'addPowertoolsToUserAgent']);
 /** The SDK adds one of these last, with this in its source. Middleware that overrides the SDK's under the same name stands behind them. */
 const LAST = new Map([['recursionDetectionMiddleware', /process\.env/], ['getUserAgentMiddleware', /defaultUserAgentProvider/]]);
 const EMPTY_METHOD = /^\w+\(\)\s*\{\s*\}$/;
 
-/** Unlike `identify`, it misses no middleware whose place depends on another stack. @param {Json} stack */
-function entriesOf(stack) {
-  /** @type {Entry[]} */
-  const entries = [];
-  const add = (/** @type {unknown} */ _, /** @type {Entry} */ entry) => entries.push(entry);
-  stack.applyToStack({ add, addRelativeTo: add });
-  return entries;
-}
-
 /** @param {Entry} entry */
 const isKnown = ({ name = '' }) => KNOWN.has(name);
-
-/** @param {Entry[]} entries @param {string} name */
-function middlewareNamed(entries, name) {
-  const found = entries.find((entry) => entry.name === name);
-  if (!found) throw new Error(`its SDK has no ${name}`);
-  return found.middleware;
-}
-
-/** @param {Entry[]} entries @param {readonly string[]} skipped */
-function checkMiddleware(entries, skipped) {
-  const foreign = entries.find((entry) => !isKnown(entry) && !(entry.name && skipped.includes(entry.name)));
-  if (foreign) throw new Error(foreign.name ? `it has the middleware "${foreign.name}"` : 'it has middleware without a name');
-}
+/** @param {Entry} entry */
+const titleOf = ({ name }) => (name ? `middleware "${name}"` : 'middleware without a name');
+/** @param {unknown} error */
+const reasonOf = (error) => (error instanceof TypeError ? `its SDK has changed (${error.message})` : /** @type {Error} */ (error).message);
+/** @param {Json | undefined} logger */
+const logs = (logger) => [logger?.info, logger?.error].some((method) => method && !EMPTY_METHOD.test(String(method)));
 
 /** Whether instrumentation or a mock has replaced a function. @param {Function} actual @param {RegExp} source A part of the original. */
 const isWrapped = (actual, source) => '__wrapped' in actual || !source.test(Function.prototype.toString.call(actual));
 
-/** Throws the reason if the client has a hook. @param {Json} client @param {Function} send @param {readonly string[]} skipped */
-function checkHooks({ config, middlewareStack }, send, skipped) {
-  const entries = entriesOf(middlewareStack);
-  checkMiddleware(entries, skipped);
-  middlewareNamed(entries, 'retryMiddleware');
-  middlewareNamed(entries, 'recursionDetectionMiddleware');
-  const last = entries.filter((entry) => isKnown(entry) && !entry.toMiddleware).at(-1)?.name ?? '';
-  const genuine = LAST.get(last)?.test(String(middlewareNamed(entries, last)));
-  if (!genuine && !skipped.includes(last)) throw new Error(`its middleware "${last}" was replaced`);
-  if (isWrapped(send, /resolveMiddleware/) && !skipped.includes('send')) throw new Error('its method "send" is wrapped');
-  const logs = [config.logger?.info, config.logger?.error].some((method) => method && !EMPTY_METHOD.test(String(method)));
-  if (logs && !skipped.includes('loggerMiddleware')) throw new Error('it has a logger, which "loggerMiddleware" calls');
-  if (isWrapped(config.endpointProvider, /endpointParams[^]*logger:/)) throw new Error('it has its own endpointProvider');
-  if (isWrapped(config.signer, /signerConstructor/) || config.signerConstructor) throw new Error('it has its own signer');
-  if (config.isClientEndpointDiscoveryEnabled) throw new Error('it sets endpointDiscoveryEnabled');
+/** Returns a new command of the same class, or nothing for a subclass that does more than the SDK's. @param {Json} command */
+function sampleOf(command) {
+  let definitions = 0;
+  for (let each = Object.getPrototypeOf(command); each; each = Object.getPrototypeOf(each)) {
+    if (Object.hasOwn(each, 'resolveMiddleware')) definitions += 1;
+  }
+  try {
+    const sample = definitions === 1 && Reflect.construct(command.constructor, [{}]);
+    return sample && !entriesOf(sample.middlewareStack).length ? /** @type {Json} */ (sample) : undefined;
+  } catch {
+    return undefined;
+  }
 }
 
-/** @type {WeakMap<object, {count: number}>} */
-const changes = new WeakMap();
+class Hooks {
+  /** Why the middleware keeps the client from being accelerated. Once set, it stays. @type {string | undefined} */
+  obstacle;
+  /** @type {Map<number, Layout>} */
+  #layouts = new Map();
+  /** Classes of commands. @type {WeakSet<object>} */
+  #examined = new WeakSet();
+  /** The names that a command may bring, each with a digit. @type {Map<string | undefined, number>} */
+  #digits;
+  #stack;
+  #skipped;
 
-/** Counts a stack's changes from now on, which is cheaper than to list it at each call. @param {Json} stack */
-function changesOf(stack) {
-  const known = changes.get(stack);
-  if (known) return known;
-  const counter = { count: 0 };
-  for (const name of ['add', 'addRelativeTo', 'remove', 'removeByTag']) {
-    const change = stack[name];
-    stack[name] = (/** @type {unknown[]} */ ...args) => {
-      counter.count += 1;
-      return change.apply(stack, args);
+  /** @param {Json} client @param {number} version The count of the stack's changes. @param {readonly string[]} skipped */
+  constructor({ config, middlewareStack }, version, skipped) {
+    this.#stack = middlewareStack;
+    this.#skipped = skipped;
+    this.version = version;
+    this.entries = entriesOf(middlewareStack);
+    this.stockNames = this.entries.filter(isKnown).map(({ name }) => name).join();
+    this.logger = config.logger;
+    this.logs = logs(config.logger) && !skipped.includes('loggerMiddleware');
+    const usual = OF_COMMANDS.filter(({ name }) => !this.entries.some((entry) => entry.name === name));
+    this.#digits = new Map(usual.map(({ name }, index) => [name, index + 1]));
+    try {
+      this.#checkOverrides();
+      this.#arrange(/** @type {Entry[]} */ (usual));
+    } catch (error) {
+      this.obstacle = reasonOf(error);
+    }
+  }
+
+  /** Equal for commands with the same middleware. It is 0 if some of that is not the SDK's. @param {Entry[]} own */
+  keyOf(own) {
+    let key = 0;
+    for (const { name } of own) {
+      const digit = this.#digits.get(name);
+      if (!digit) return 0;
+      key = 8 * key + digit;
+    }
+    return key;
+  }
+
+  /** @param {number} key @param {Entry[]} own */
+  layoutOf(key, own) {
+    let layout = this.#layouts.get(key);
+    if (!layout) this.#layouts.set(key, (layout = this.#arrange(own)));
+    return layout;
+  }
+
+  /** A command has unknown middleware. That is an obstacle if its SDK gives it to each such command. @param {Json} command @param {Json} config */
+  examine(command, config) {
+    if (this.obstacle || this.#examined.has(command.constructor)) return;
+    this.#examined.add(command.constructor);
+    const sample = sampleOf(command);
+    const unknown = sample && probe(sample, config).entries.find(({ name }) => !this.#digits.has(name));
+    if (unknown) this.obstacle = `its SDK's commands have the ${titleOf(unknown)}`;
+  }
+
+  #checkOverrides() {
+    const last = this.entries.filter((entry) => isKnown(entry) && !entry.toMiddleware).at(-1);
+    const name = last?.name ?? '';
+    if (!LAST.get(name)?.test(String(last?.middleware)) && !this.#skipped.includes(name)) throw new Error(`its middleware "${name}" was replaced`);
+  }
+
+  /** Throws the reason if a hook stands where the driver cannot run it. @param {Entry[]} own @returns {Layout} */
+  #arrange(own) {
+    const entries = [...this.entries, ...own];
+    const every = orderOf(this.#stack, entries);
+    const nameAt = (/** @type {number} */ at) => entries[at].name ?? '';
+    const placeOf = (/** @type {string} */ name) => {
+      const place = every.findIndex((at) => nameAt(at) === name);
+      if (place < 0) throw new Error(`it has no ${name}`);
+      return place;
+    };
+    const isHook = (/** @type {number} */ at) => !isKnown(entries[at]) && !this.#skipped.includes(nameAt(at));
+    const refuse = (/** @type {number | undefined} */ at, /** @type {string} */ deed) => {
+      if (at !== undefined) throw new Error(`its ${titleOf(entries[at])} ${deed}`);
+    };
+    const [serializer, retry] = [placeOf('serializerMiddleware'), placeOf('retryMiddleware')];
+    const [early, middle, late] = [every.slice(0, serializer), every.slice(serializer + 1, retry), every.slice(retry)];
+    placeOf('recursionDetectionMiddleware');
+    refuse(late.find(isHook), 'runs for each try');
+    refuse(early.slice(placeOf('httpAuthSchemeMiddleware')).find(isHook), 'takes part in choosing the endpoint');
+    refuse(middle.find((at) => isHook(at) && nameAt(at) && !MONITORS.has(nameAt(at))), 'works on the HTTP request');
+
+    const resolves = middle.some((at) => isHook(at) && !MONITORS.has(nameAt(at)));
+    const runs = (/** @type {number} */ at) => {
+      const name = nameAt(at);
+      if (!KNOWN.has(name)) return isHook(at);
+      if (RESOLVERS.has(name)) return resolves;
+      return name === 'loggerMiddleware' ? this.logs : !/^(?:getUserAgent|recursionDetection)/.test(name);
+    };
+    // The driver's request has the user agent already, and a hook may have added to it.
+    const isOwed = (/** @type {number} */ at) => !runs(at) && nameAt(at) !== 'getUserAgentMiddleware';
+    return {
+      every,
+      onInput: early.filter(runs),
+      afterInput: [...early.filter(isOwed), ...every.slice(serializer)],
+      onRequest: middle.some(isHook) ? middle.filter(runs) : undefined,
+      afterRequest: [...early.filter(isOwed), ...middle.filter(isOwed), ...late],
+      retry: every[retry],
+      deserializer: every[placeOf('deserializerMiddleware')],
+      unmarshaller: entries.findIndex(({ name }) => name === 'DocumentUnmarshall'),
     };
   }
-  changes.set(stack, counter);
-  return counter;
 }
 
-module.exports = { changesOf, checkHooks, checkMiddleware, entriesOf, isKnown, isWrapped, middlewareNamed };
+module.exports = { Hooks, isKnown, isWrapped, reasonOf };

@@ -1,49 +1,45 @@
-// What the driver knows about a client, for as long as the program does not change the client's hooks or settings.
+// What the driver knows about a client, for as long as the program does not change the client's settings or hooks of HTTP.
 'use strict';
 
-const http = require('node:http');
-const https = require('node:https');
+const { lack } = require('../runtime');
 const { Signer } = require('../wire/signer');
 const { Transport } = require('../wire/transport');
-const { checkHandler, networkOf } = require('./handler');
-const { changesOf, checkHooks, entriesOf, middlewareNamed } = require('./hooks');
-const { Plan, probe, sampleOf } = require('./plan');
+const { checkHandler, httpFunctions, networkOf } = require('./handler');
+const { isWrapped, reasonOf } = require('./hooks');
+const { shareBill } = require('./quota');
 const { endpointOf, rehearse, signedWith } = require('./rehearsal');
-const { REQUESTS } = require('./shapes');
+const { Draft } = require('./request');
 
 /** @import { Settings } from '../options' */
 /** @import { Headers } from '../wire/parser' */
 /** @import { Key } from '../wire/signer' */
 /** @import { Skew } from '../wire/transport' */
 /** @import { Try } from '../wire/try' */
+/** @import { Hooks } from './hooks' */
+/** @import { Bill } from './quota' */
 /** @import { Json } from './values' */
-/** @typedef {{operation: string, writes: boolean, plan?: Plan}} Kind A class of commands. Without a plan, they go to the SDK. */
 /** @typedef {{signer: Signer, transport: Transport}} Route */
 
-const READS = /^(?:Get|BatchGet|TransactGet|Query|Scan|Describe|List)/;
-/** @type {Kind} */
-const UNKNOWN = { operation: 'Unknown', writes: true };
-
-/** @param {unknown} error */
-const reasonOf = (error) => (error instanceof TypeError ? `its SDK has changed (${error.message})` : /** @type {Error} */ (error).message);
-
-/** @param {Json} client @param {Function} send */
-const partsOf = ({ config, middlewareStack }, send) => [
-  send, http.request, https.request, middlewareStack, changesOf(middlewareStack).count, config.logger, config.region, config.signer,
-  config.requestHandler, config.requestHandler?.handle, config.requestHandler?.configProvider, config.endpointProvider,
-  Reflect.get(http.Agent.prototype, 'addRequest'),
+/** @param {Json} config @param {Hooks} hooks @returns {unknown[]} */
+const partsOf = (config, hooks) => [
+  hooks.stockNames, config.region, config.signer, config.endpointProvider, config.requestHandler, config.requestHandler?.handle,
+  config.requestHandler?.configProvider, ...httpFunctions(),
 ];
+
+/** Throws the reason if the client has code that the driver would leave out. @param {Json} config */
+function checkConfig(config) {
+  checkHandler(config.requestHandler);
+  if (isWrapped(config.endpointProvider, /endpointParams[^]*logger:/)) throw new Error('it has its own endpointProvider');
+  if (isWrapped(config.signer, /signerConstructor/) || config.signerConstructor) throw new Error('it has its own signer');
+  if (config.isClientEndpointDiscoveryEnabled) throw new Error('it sets endpointDiscoveryEnabled');
+}
 
 class Link {
   /** Why the client is not accelerated. Once set, it stays. @type {string | undefined} */
   obstacle;
   /** @type {Route | undefined} */
   route;
-  inLambda = Boolean(process.env.AWS_LAMBDA_FUNCTION_NAME);
-  /** @type {WeakMap<object, Kind>} */
-  #kinds = new WeakMap();
-  /** The document client's options, which the plans have captured. @type {Json} */
-  #translation = {};
+  inLambda = Boolean(globalThis.process?.env?.AWS_LAMBDA_FUNCTION_NAME);
   /** @type {Promise<Route | undefined> | undefined} */
   #refreshing;
   /** The provider of credentials that #refreshing asks. @type {unknown} */
@@ -55,37 +51,43 @@ class Link {
   #client;
   #settings;
   #parts;
+  #detectRecursion;
 
-  /** @param {Json} client @param {Function} send The SDK's. @param {Settings} settings */
-  constructor(client, send, settings) {
+  /** @param {Json} client @param {Hooks} hooks @param {Settings} settings */
+  constructor(client, hooks, settings) {
     this.#client = client;
     this.#settings = settings;
+    this.#detectRecursion = hooks.entries.find(({ name }) => name === 'recursionDetectionMiddleware')?.middleware;
+    this.obstacle = lack;
+    if (lack) return;
     try {
-      this.#parts = partsOf(client, send);
-      checkHooks(client, send, settings.skipMiddleware);
-      checkHandler(client.config.requestHandler, settings.skipMiddleware);
+      this.#parts = partsOf(client.config, hooks);
+      checkConfig(client.config);
     } catch (error) {
       this.obstacle = reasonOf(error);
     }
   }
 
-  /** @param {Function} send */
-  isCurrent(send) {
+  /** @param {Hooks} hooks */
+  isCurrent(hooks) {
     const known = this.#parts;
-    return !known || partsOf(this.#client, send).every((part, index) => part === known[index]);
+    return !known || partsOf(this.#client.config, hooks).every((part, index) => part === known[index]);
   }
 
-  /** @param {Json} command @returns {Kind} */
-  kindOf(command) {
-    if (typeof command?.resolveMiddleware !== 'function') return UNKNOWN;
-    const translation = this.#client.config.translateConfig;
-    if (translation?.marshallOptions !== this.#translation.marshallOptions || translation?.unmarshallOptions !== this.#translation.unmarshallOptions) {
-      this.#translation = { ...translation };
-      this.#kinds = new WeakMap();
-    }
-    let kind = this.#kinds.get(command.constructor);
-    if (!kind) this.#kinds.set(command.constructor, (kind = this.#examine(command)));
-    return kind;
+  /** @param {string} operation @param {string} body */
+  draftOf(operation, body) {
+    return new Draft(this.#request, operation, body);
+  }
+
+  /** Through a call's context, a hook can give the SDK another signer. @param {Json} context */
+  changeIn(context) {
+    const scheme = context.__smithy_context?.selectedHttpAuthScheme;
+    return scheme && scheme.signer !== this.#client.config.httpAuthSchemes[0].signer ? 'signer' : undefined;
+  }
+
+  /** @param {object} error @param {Bill} bill */
+  shareBill(error, bill) {
+    return shareBill(this.#client.config, error, bill);
   }
 
   /**
@@ -122,23 +124,7 @@ class Link {
 
   /** Returns the trace headers that the SDK takes from a Lambda's invocation. @param {Headers} headers @returns {Promise<Headers>} */
   async withLambdaHeaders(headers) {
-    const add = middlewareNamed(entriesOf(this.#client.middlewareStack), 'recursionDetectionMiddleware');
-    return add(async ({ request }) => request.headers, {})({ request: { ...this.#request, headers } });
-  }
-
-  /** @param {Json} command @returns {Kind} */
-  #examine(command) {
-    const sample = sampleOf(command);
-    if (!sample) return UNKNOWN;
-    const kind = { ...UNKNOWN };
-    try {
-      const probed = probe(sample, this.#client);
-      Object.assign(kind, { operation: probed.operation, writes: !READS.test(probed.operation) });
-      if (Object.hasOwn(REQUESTS, kind.operation)) kind.plan = new Plan(probed, this.#client.config, this.#settings.skipMiddleware);
-    } catch (error) {
-      this.obstacle ??= reasonOf(error);
-    }
-    return kind;
+    return this.#detectRecursion?.(async ({ request }) => request.headers, {})({ request: { ...this.#request, headers } });
   }
 
   async #load() {
@@ -176,7 +162,7 @@ class Link {
     try {
       this.#request = await signedWith(await rehearse(this.#client), config, key);
       const endpoint = endpointOf(this.#request, key);
-      const network = await networkOf(config.requestHandler, endpoint);
+      const network = await networkOf(config.requestHandler, endpoint, this.#request);
       this.#correctsClock = !await config.disableClockSkewCorrection?.();
       /** @type {Skew} */
       const skew = {
@@ -184,7 +170,7 @@ class Link {
         noteSuccess: (headers, _requestSentAt) => this.#correctsClock &&
           config.httpAuthSchemes[0].signer.successHandler?.({ statusCode: 200, headers }, { config, _requestSentAt }),
       };
-      this.route ??= { signer: new Signer(key, endpoint), transport: new Transport(endpoint, network, this.#settings.bundles, skew) };
+      this.route ??= { signer: new Signer(key, endpoint), transport: new Transport(network, this.#settings.bundles, skew) };
       return undefined;
     } catch (error) {
       return reasonOf(error);

@@ -1,97 +1,62 @@
-// How the commands of one class are converted and retried. A plan borrows single pieces of the SDK's middleware, so documents,
-// errors and retries follow the rules of the installed version.
+// How one command is converted and retried. A plan borrows single pieces of the SDK's middleware, so documents, errors and
+// retries follow the rules of the installed version.
 'use strict';
 
-const { Readable } = require('node:stream');
-const { checkMiddleware, entriesOf, middlewareNamed } = require('./hooks');
+const { stream } = require('../runtime');
 const { PLAIN_ANSWERS, REQUESTS, TYPED_ANSWERS } = require('./shapes');
 
 /** @import { Call } from '../call' */
 /** @import { Answer } from '../wire/try' */
-/** @import { Entry } from './hooks' */
+/** @import { Hooks, Layout } from './hooks' */
+/** @import { Shape } from './shapes' */
+/** @import { Entry, Handler } from './stack' */
 /** @import { Json } from './values' */
-/** @typedef {{operation: string, sample: Json, entries: Entry[], context: Json}} Probe */
+/** @typedef {{operation: string, writes: boolean, request?: Shape, plain?: Shape, typed?: Shape}} Kind Without shapes, it is the SDK's. */
 
-const ignore = () => {};
+const READS = /^(?:Get|BatchGet|TransactGet|Query|Scan|Describe|List)/;
+
+/** @param {string} operation @returns {Kind} */
+const kindNamed = (operation) => ({ operation, writes: !READS.test(operation) });
+const KINDS = new Map(Object.entries(REQUESTS).map(([name, request]) => [
+  `${name}Command`, { ...kindNamed(name), request, plain: PLAIN_ANSWERS[name], typed: TYPED_ANSWERS[name] },
+]));
+/** A minifier renames a command's class, but not its context. @param {Json} context @returns {Kind} */
+const kindOf = ({ commandName = 'Unknown' }) => KINDS.get(commandName) ?? kindNamed(commandName.replace(/Command$/, ''));
+
 /** @param {{call: Call}} args */
 const tryOnce = ({ call }) => call.tryOnce();
 
 /** @param {Answer} answer */
 function responseOf({ status, headers, text, cut }) {
-  const body = cut ? new Readable({ read() { this.destroy(cut); } }) : new TextEncoder().encode(text);
+  const body = cut ? new stream.Readable({ read() { this.destroy(cut); } }) : new TextEncoder().encode(text);
   return { statusCode: status, headers, body };
 }
 
-/** Returns a new command of the same class, or nothing for a subclass that does more than the SDK's. @param {Json} command */
-function sampleOf(command) {
-  let definitions = 0;
-  for (let each = Object.getPrototypeOf(command); each; each = Object.getPrototypeOf(each)) {
-    if (Object.hasOwn(each, 'resolveMiddleware')) definitions += 1;
-  }
-  try {
-    const sample = definitions === 1 && Reflect.construct(command.constructor, [{}]);
-    return sample && !entriesOf(sample.middlewareStack).length ? /** @type {Json} */ (sample) : undefined;
-  } catch {
-    return undefined;
-  }
-}
-
-/** Asks a command for its operation, since a minifier renames its class. @param {Json} sample @param {Json} client @returns {Probe} */
-function probe(sample, { config, middlewareStack }) {
-  const entries = entriesOf(middlewareStack);
-  /** @type {Json} */
-  let context = {};
-  const stack = {
-    concat(/** @type {Json} */ other) {
-      entries.push(...entriesOf(other));
-      return stack;
-    },
-    resolve(/** @type {unknown} */ _, /** @type {Json} */ given) {
-      context = given;
-    },
-  };
-  sample.resolveMiddleware(stack, config, {});
-  return { operation: context.commandName.replace(/Command$/, ''), sample, entries, context };
-}
-
 class Plan {
-  /** The result of #marshal, which calls its successor before it returns. @type {Json | undefined} */
-  #marshalled;
-  #marshal;
-  #deserialize;
-  #retry;
-  #sample;
-  #context;
+  #own;
   #unmarshallOptions;
-  #requestShape;
-  #answerShape;
 
-  /** Throws the reason if the SDK lacks a piece. @param {Probe} probed @param {Json} config @param {readonly string[]} skipped */
-  constructor({ operation, sample, entries, context }, config, skipped) {
-    checkMiddleware(entries, skipped);
-    this.operation = operation;
-    this.#sample = sample;
-    this.#context = context;
-    this.#requestShape = REQUESTS[operation];
-    this.#answerShape = (sample.clientCommand ? PLAIN_ANSWERS : TYPED_ANSWERS)[operation];
-    this.#retry = middlewareNamed(entries, 'retryMiddleware');
-    this.#deserialize = middlewareNamed(entries, 'deserializerMiddleware')(async (args) => args, context);
-    if (!sample.clientCommand) {
-      if (!('getEndpointParameterInstructions' in sample.constructor)) throw new Error(`its SDK has an unknown kind of command for ${operation}`);
-      return;
-    }
+  /** @param {Hooks} hooks @param {Layout} layout @param {Entry[]} own The command's. @param {Json} context @param {Json} config */
+  constructor(hooks, layout, own, context, config) {
+    this.kind = kindOf(context);
+    this.hooks = hooks;
+    this.layout = layout;
+    this.context = context;
+    this.#own = own;
     this.#unmarshallOptions = config.translateConfig?.unmarshallOptions;
-    this.#deserialize = middlewareNamed(entries, 'DocumentUnmarshall')(this.#deserialize, context);
-    this.#marshal = middlewareNamed(entries, 'DocumentMarshall')(async ({ input }) => { this.#marshalled = input; }, context);
-    if (!this.#typed({})) throw new Error('its SDK converts documents in an unknown way');
   }
 
-  /** Returns the parameters in the wire's form, or nothing if the SDK must take the command. @param {Json} command @returns {Json | undefined} */
-  encode(command) {
+  /** Puts a list of the layout around a handler. @param {number[]} list @param {Handler} last */
+  chain(list, last) {
+    let handler = last;
+    for (let place = list.length - 1; place >= 0; place -= 1) handler = this.#middleware(list[place])(handler, this.context);
+    return handler;
+  }
+
+  /** Returns the parameters in the wire's form, or nothing if the SDK must take them. @param {Json} input @returns {Json | undefined} */
+  encode(input) {
     try {
-      if (entriesOf(command.middlewareStack).length || command.resolveMiddleware !== this.#sample.resolveMiddleware) return undefined;
-      if (!this.#marshal) return this.#requestShape(command.input);
-      return command.input === command.clientCommand.input ? this.#requestShape(this.#typed(command.input)) : undefined;
+      return this.kind.request?.(input);
     } catch {
       return undefined;
     }
@@ -99,7 +64,8 @@ class Plan {
 
   /** Returns the output of an ordinary success, and nothing for any other answer. @param {Answer} answer @returns {Json | undefined} */
   decode({ status, headers, text }) {
-    if (status !== 200 || this.#hasUnmarshallOptions()) return undefined;
+    const isDocument = this.layout.unmarshaller >= 0;
+    if (status !== 200 || (isDocument && this.#needsUnmarshaller())) return undefined;
     const $metadata = {
       httpStatusCode: status,
       requestId: headers['x-amzn-requestid'] ?? headers['x-amzn-request-id'] ?? headers['x-amz-request-id'],
@@ -107,7 +73,7 @@ class Plan {
       cfId: headers['x-amz-cf-id'],
     };
     try {
-      const output = this.#answerShape(JSON.parse(text));
+      const output = (isDocument ? this.kind.plain : this.kind.typed)?.(JSON.parse(text));
       output.$metadata = $metadata;
       return output;
     } catch {
@@ -117,30 +83,30 @@ class Plan {
 
   /** Returns the SDK's output for an answer, or throws the SDK's error. @param {Answer} answer @returns {Promise<Json>} */
   async decodeBySdk(answer) {
-    return (await this.#deserialize({ response: responseOf(answer) })).output;
+    const { unmarshaller, deserializer } = this.layout;
+    const deserialize = this.chain(unmarshaller < 0 ? [deserializer] : [unmarshaller, deserializer], async (args) => args);
+    return (await deserialize({ response: responseOf(answer) })).output;
   }
 
   /** Runs `call.tryOnce` as often as the client's retry strategy says. @param {Call} call @returns {Promise<{output: Json}>} */
   withRetries(call) {
-    const context = call.signal ? { ...this.#context, __smithy_context: { abortSignal: call.signal } } : { ...this.#context };
-    return this.#retry(tryOnce, context)({ call });
+    const isOwnSignal = call.signal === this.context.__smithy_context?.abortSignal; // The cache's reads have others.
+    const context = isOwnSignal ? this.context : { ...this.context, __smithy_context: { abortSignal: call.signal } };
+    return this.#middleware(this.layout.retry)(tryOnce, context)({ call });
   }
 
-  #hasUnmarshallOptions() {
+  /** @param {number} at */
+  #middleware(at) {
+    const { entries } = this.hooks;
+    return (at < entries.length ? entries[at] : this.#own[at - entries.length]).middleware;
+  }
+
+  #needsUnmarshaller() {
     for (const name in this.#unmarshallOptions) {
       if (Boolean(this.#unmarshallOptions[name]) !== (name === 'convertWithoutMapWrapper')) return true;
     }
-    return false;
-  }
-
-  /** Returns nothing if the SDK refuses the document. @param {Json} input */
-  #typed(input) {
-    this.#sample.input = input; // Older SDKs read it here.
-    this.#marshal?.({ input }).catch(ignore);
-    const typed = this.#marshalled;
-    this.#marshalled = this.#sample.input = undefined;
-    return typed;
+    return this.hooks.logs && 'dynamoDbDocumentClientOptions' in this.context; // In older SDKs, it gives the logger the output.
   }
 }
 
-module.exports = { Plan, probe, sampleOf };
+module.exports = { Plan, kindOf };

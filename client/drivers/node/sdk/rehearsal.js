@@ -3,9 +3,11 @@
 'use strict';
 
 const { Signer } = require('../wire/signer');
-const { entriesOf, isKnown } = require('./hooks');
+const { isKnown } = require('./hooks');
+const { entriesOf, orderOf, probe } = require('./stack');
 
 /** @import { Key } from '../wire/signer' */
+/** @import { Handler } from './stack' */
 /** @import { Json } from './values' */
 /** @typedef {{secure: boolean, hostname: string, port: number, host: string, path: string, region: string, userAgent: string}} Endpoint */
 
@@ -15,25 +17,20 @@ const KNOWN_HEADERS = new Set([
 ]);
 const AUTHORIZATION = /\/\d{8}\/([^/]+)\/dynamodb\/aws4_request, SignedHeaders=([^,]+),/;
 
-/** Returns the SDK's signed request. @param {Json} client @returns {Promise<Json>} */
+/** Returns the SDK's signed request. No hook or monitor sees it. @param {Json} client @returns {Promise<Json>} */
 function rehearse({ config, middlewareStack }) {
-  const own = middlewareStack.clone();
-  for (const entry of entriesOf(own)) {
-    if (!isKnown(entry) || entry.name === 'loggerMiddleware') own.remove(entry.middleware);
-  }
-  // The signing middleware has its place after this one, which must not touch the retry strategy.
-  own.remove('retryMiddleware');
-  own.add((/** @type {unknown} */ next) => next, { name: 'retryMiddleware', step: 'finalizeRequest' });
   // This command comes from the client's own copy of the SDK. A program may have several copies.
   const command = new config.endpointDiscoveryCommandCtor({});
+  const probed = probe(command, config);
+  const entries = [...entriesOf(middlewareStack), ...probed.entries].filter(isKnown);
   return new Promise((resolve, reject) => {
-    const keep = (/** @type {Json} */ { request }) => new Promise(() => resolve(request));
-    const stack = {
-      concat: (/** @type {Json} */ other) => ({
-        resolve: (/** @type {unknown} */ _, /** @type {Json} */ context) => own.concat(other).resolve(keep, context),
-      }),
-    };
-    command.resolveMiddleware(stack, config, {})(command).then(() => reject(new Error('its SDK made no request')), reject);
+    /** @type {Handler} */
+    let handler = ({ request }) => new Promise(() => resolve(request));
+    for (const at of orderOf(middlewareStack, entries).reverse()) {
+      const { name, middleware } = entries[at];
+      if (name !== 'loggerMiddleware' && name !== 'retryMiddleware') handler = middleware(handler, probed.context);
+    }
+    handler(command).then(() => reject(new Error('its SDK made no request')), reject);
   });
 }
 

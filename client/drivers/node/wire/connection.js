@@ -1,12 +1,12 @@
 // One connection, which carries one exchange at a time. While it is idle, it lets the process end.
 'use strict';
 
-const net = require('node:net');
-const tls = require('node:tls');
 const { nowMs } = require('../clock');
 const { reset, timedOut } = require('../errors');
+const { net, tls } = require('../runtime');
 const { Parser } = require('./parser');
 
+/** @import { ConnectionOptions } from 'node:tls' */
 /** @import { Exchange } from './exchange' */
 /** @import { Network } from '../sdk/handler' */
 
@@ -15,9 +15,10 @@ const MAX_IDLE_CONNECTIONS = 256; // In the whole process, which may accelerate 
 
 /** The oldest is the first. @type {Set<Connection>} */
 const idle = new Set();
-const buffer = Buffer.allocUnsafe(64 << 10); // All connections read into it, so bytes last only for one callback.
+/** All connections read into it, so bytes last only for one callback. @type {Buffer | undefined} */
+let sharedBuffer;
 
-/** Like an agent, it resumes the last session. @param {tls.ConnectionOptions} options @param {Network['resumption']} resumption */
+/** Like an agent, it resumes the last session. @param {ConnectionOptions} options @param {Network['resumption']} resumption */
 function connectTls(options, resumption = {}) {
   return tls.connect({ ...resumption, ...options })
     .on('session', (session) => { resumption.session = session; })
@@ -35,7 +36,8 @@ class Connection {
 
   /** @param {Network} network @param {{freed(connection: Connection): void, closed(connection: Connection): void}} owner */
   constructor({ secure, name, socketOptions, silenceMs, sockets, resumption }, owner) {
-    const options = { ...socketOptions, onread: { buffer, callback: (/** @type {number} */ count) => this.#read(count) } };
+    const buffer = (sharedBuffer ??= Buffer.allocUnsafe(64 << 10));
+    const options = { ...socketOptions, onread: { buffer, callback: (/** @type {number} */ count) => this.#read(buffer.subarray(0, count)) } };
     const socket = secure ? connectTls(options, resumption) : net.connect(options);
     this.#socket = socket;
     this.#owner = owner;
@@ -46,6 +48,7 @@ class Connection {
       this.#connected = true;
       this.#write();
     });
+    socket.on('data', (bytes) => this.#read(bytes)); // A mock's socket may ignore `onread`.
     socket.on('error', (error) => this.close(error));
     socket.on('end', () => (this.#current?.parser.endsWithClose ? this.#finish() : this.close()));
     socket.on('close', () => {
@@ -81,17 +84,17 @@ class Connection {
   #write() {
     try {
       const request = this.#current?.exchange.request();
-      if (request) this.#socket.write(request);
+      if (request) this.#socket.write(`POST ${request.path} HTTP/1.1\r\n${request.lines}\r\n${request.body}`);
     } catch (error) {
       this.close(/** @type {Error} */ (error));
     }
   }
 
-  /** @param {number} count */
-  #read(count) {
+  /** @param {Buffer} bytes */
+  #read(bytes) {
     try {
       if (!this.#current) this.close();
-      else if (this.#current.parser.feed(buffer.subarray(0, count))) this.#finish();
+      else if (this.#current.parser.feed(bytes)) this.#finish();
     } catch (error) {
       this.close(/** @type {Error} */ (error));
     }

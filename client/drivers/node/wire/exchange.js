@@ -5,7 +5,7 @@
 'use strict';
 
 const { nowMs } = require('../clock');
-const { TooLate, errorOfCall, malformed, reset } = require('../errors');
+const { TooLate, errorOfCall, malformed, reset, timedOut } = require('../errors');
 
 /** @import { Headers } from './parser' */
 /** @import { Transport } from './transport' */
@@ -25,14 +25,14 @@ function traceId(headers) {
 }
 
 /** @param {Try} each */
-const lineOf = ({ call, number }) => `${call.operation} ${call.id ?? '-'} ${number} ${traceId(call.traceHeaders)} ${call.body}\n`;
+const lineOf = ({ call, number }) => `${call.operation} ${call.id ?? '-'} ${number} ${traceId(call.headers)} ${call.body}\n`;
 
 /** @param {Try} each */
 function headersOf({ call, number }) {
   let lines = `content-type:${JSON_TYPE}\r\namz-sdk-request:attempt=${number}\r\n`;
   if (call.id) lines += `amz-sdk-invocation-id:${call.id}\r\n`;
-  for (const [name, value] of Object.entries(call.traceHeaders ?? {})) {
-    if (/^[ -~]+$/.test(value)) lines += `${name}:${value}\r\n`;
+  for (const [name, value] of Object.entries(call.headers ?? {})) {
+    if (name !== 'user-agent' && /^[ -~]+$/.test(value)) lines += `${name}:${value}\r\n`;
   }
   return lines;
 }
@@ -55,7 +55,22 @@ class Exchange {
   constructor(tries, transport) {
     this.#tries = tries;
     this.#transport = transport;
-    for (const each of tries) each.holder = this;
+    const bill = tries.length > 1 ? { paid: false } : undefined;
+    for (const each of tries) {
+      each.holder = this;
+      each.bill = bill;
+    }
+  }
+
+  /** Later, the cluster might not recognise a write's retry. */
+  get sendUntilMs() {
+    return Math.min(...this.#tries.map(({ number, call }) => (number > 1 ? call.retryUntilMs : Infinity)));
+  }
+
+  /** @template T @param {() => T} work */
+  inScopeOfCall(work) {
+    const [{ scope }] = this.#tries;
+    return scope ? scope.runInAsyncScope(work) : work();
   }
 
   get #hasLines() {
@@ -77,8 +92,18 @@ class Exchange {
     const [operation, body, headers] = tries.length === 1
       ? [call.operation, call.body, headersOf(tries[0])]
       : ['FastpathBundle', tries.map(lineOf).join(''), 'content-type:application/x-fastpath-bundle\r\n'];
-    return `${this.#transport.requestStart}${signer.headers(operation, body, this.#sentAtMs + clockOffsetMs)}${headers}` +
-      `content-length:${Buffer.byteLength(body)}\r\n\r\n${body}`;
+    const lines = `user-agent:${call.headers?.['user-agent'] ?? signer.endpoint.userAgent} fastpath-driver\r\n` +
+      `${signer.headers(operation, body, this.#sentAtMs + clockOffsetMs)}${headers}content-length:${Buffer.byteLength(body)}\r\n`;
+    return { path: signer.endpoint.path, lines, body };
+  }
+
+  noteUnsent() {
+    for (const each of this.#tries) each.unsent();
+  }
+
+  /** `sendUntilMs` has passed, and the request may not have left. */
+  expire() {
+    this.fail(timedOut('no answer within the time for the retries of a write'));
   }
 
   /** A try was abandoned. The connection stays for as long as another one needs it. */
@@ -101,8 +126,9 @@ class Exchange {
   data(bytes) {
     let at = 0;
     for (let end; this.#hasLines && (end = bytes.indexOf(LINE_FEED, at)) >= 0; at = end + 1) {
+      const lineBytes = this.#partsBytes + end - at;
       if (this.#parts.length) this.#keep(bytes.subarray(at, end));
-      this.#answerLine(this.#parts.length ? this.#takeText() : bytes.toString('utf8', at, end));
+      this.#answerLine(this.#parts.length ? this.#takeText() : bytes.toString('utf8', at, end), lineBytes);
     }
     if (at < bytes.length) {
       const lacksNumber = this.#hasLines && this.#partsBytes < NUMBER_BYTES;
@@ -121,12 +147,12 @@ class Exchange {
     for (const each of open) each.answer({ status: this.#status, headers: this.#headers, text });
   }
 
-  /** @param {NodeJS.ErrnoException} error */
-  fail(error) {
+  /** @param {NodeJS.ErrnoException} error @param {boolean} [isOfSdk] A single call then gets the error itself. */
+  fail(error, isOfSdk) {
     const inBody = this.#status && this.#tries.length === 1 && error.code === 'ECONNRESET';
     for (const each of this.#tries) {
       if (inBody) each.answer({ status: this.#status, headers: this.#headers, text: '', cut: reset('aborted') });
-      else if (!each.ended) each.fail(errorOfCall(error));
+      else if (!each.ended) each.fail(isOfSdk && this.#tries.length === 1 ? error : errorOfCall(error));
     }
   }
 
@@ -141,13 +167,15 @@ class Exchange {
     if (number) this.#tries[Number(number[1])]?.answerBegan();
   }
 
-  /** @param {string} line */
-  #answerLine(line) {
+  /** @param {string} line @param {number} lineBytes */
+  #answerLine(line, lineBytes) {
     const fields = ANSWER_LINE.exec(line);
     const answered = fields && this.#tries[Number(fields[1])];
     if (!answered) throw malformed('an invalid line in a bundle');
     /** @type {Headers} */
-    const headers = { 'content-type': JSON_TYPE, 'x-amzn-requestid': fields[3], 'x-amz-crc32': fields[4] };
+    const headers = {
+      'content-type': JSON_TYPE, 'content-length': `${lineBytes - fields[0].length}`, 'x-amzn-requestid': fields[3], 'x-amz-crc32': fields[4],
+    };
     answered.answer({ status: Number(fields[2]), headers, text: line.slice(fields[0].length), bundled: true });
   }
 

@@ -2,9 +2,10 @@
 // A look-up outlasts the timeouts of a try, so its answer serves a later one.
 'use strict';
 
-const dns = require('node:dns');
-const { clearTimeout, setImmediate, setTimeout } = require('node:timers'); // A test's fake timers replace the global ones.
 const { nowMs } = require('../clock');
+const { dns, timers: { clearTimeout, setImmediate, setTimeout } } = require('../runtime'); // A test's fake timers replace the global ones.
+
+/** @import { LookupAddress, LookupOptions } from 'node:dns' */
 
 const PATIENCE_MS = 1000; // For a new answer, before the last addresses are used.
 const STAYS_SLOW_MS = 30_000; // For so long after a slow look-up, nobody waits for the next one.
@@ -22,7 +23,7 @@ async function nameServerDenies(host) {
 }
 
 class Name {
-  /** @type {dns.LookupAddress[]} */
+  /** @type {LookupAddress[]} */
   #addresses = [];
   /** @type {Error | null} */
   #error = null;
@@ -52,7 +53,7 @@ class Name {
     });
   };
 
-  /** @param {string} host @param {dns.LookupOptions} options @returns {Promise<void>} */
+  /** @param {string} host @param {LookupOptions} options @returns {Promise<void>} */
   #begin(host, options) {
     const beganMs = nowMs();
     let settle = () => {};

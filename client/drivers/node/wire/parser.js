@@ -13,8 +13,8 @@ const MAX_HEAD_BYTES = 16 << 10; // As in Node.js. It also limits a chunk's size
 const STATUS_LINE = /^HTTP\/1\.[01] [1-9]\d\d(?: [^\r\n]*)?$/;
 const HEADER_LINE = /^[\w!#$%&'*+.^`|~-]+:[\t -~\x80-\xff]*$/;
 const SIZE_LINE = /^[\da-f]{1,12}(?:;[\t -~]*)?$/i;
-const END_OF_HEAD = Buffer.from('\r\n\r\n');
-const END_OF_LINE = Buffer.from('\r\n');
+const END_OF_HEAD = Uint8Array.of(13, 10, 13, 10);
+const END_OF_LINE = Uint8Array.of(13, 10);
 
 /** @param {string[]} lines @returns {Headers} */
 function parseHeaders(lines) {

@@ -1,8 +1,9 @@
 // AWS's Signature Version 4, for one key and one endpoint.
 'use strict';
 
-const crypto = require('node:crypto');
+const { crypto } = require('../runtime');
 
+/** @import { Endpoint } from '../sdk/rehearsal' */
 /** @typedef {{accessKeyId: string, secretAccessKey: string, sessionToken?: string}} Key */
 
 /** Node.js 18 lacks the quicker `hash`. @type {(algorithm: string, text: string) => string} */
@@ -20,7 +21,7 @@ class Signer {
   /** @type {string | Buffer} */
   #secretOfDay = '';
 
-  /** @param {Key} key @param {{host: string, path: string, region: string}} endpoint */
+  /** @param {Key} key @param {Endpoint} endpoint */
   constructor({ accessKeyId, secretAccessKey, sessionToken }, endpoint) {
     if (!accessKeyId || typeof secretAccessKey !== 'string' || /[^!-~]/.test(accessKeyId + (sessionToken ?? ''))) {
       throw new Error('its credentials are incomplete, or have characters that do not fit a header');

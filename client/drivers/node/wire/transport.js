@@ -6,9 +6,9 @@ const { inNextTurn, nowMs } = require('../clock');
 const { errorOfCall } = require('../errors');
 const { Connection } = require('./connection');
 const { Exchange } = require('./exchange');
+const { Relay } = require('./relay');
 
 /** @import { Network } from '../sdk/handler' */
-/** @import { Endpoint } from '../sdk/rehearsal' */
 /** @import { Try } from './try' */
 /** @typedef {{offsetMs(): number, noteSuccess(headers: object, sentAtMs: number): void}} Skew The SDK's correction of its clock. */
 
@@ -57,7 +57,7 @@ class Transport {
   #singles = new Queue();
   #queues = [this.#writes, this.#reads, this.#singles];
   #turn = 0;
-  /** @type {Connection[]} */
+  /** @type {(Connection | Relay)[]} */
   #idle = [];
   #connections = 0;
   #scheduled = false;
@@ -66,13 +66,12 @@ class Transport {
   /** How many more tries may leave the queues. */
   #room;
 
-  /** @param {Endpoint} endpoint @param {Network} network @param {boolean} bundles @param {Skew} skew */
-  constructor(endpoint, network, bundles, skew) {
+  /** @param {Network} network @param {boolean} bundles @param {Skew} skew */
+  constructor(network, bundles, skew) {
     this.network = network;
     this.skew = skew;
     this.#room = Math.max(MAX_BUNDLE_CALLS, TRIES_PER_SOCKET * network.maxConnections);
-    this.requestStart = `POST ${endpoint.path} HTTP/1.1\r\nuser-agent:${endpoint.userAgent} fastpath-driver\r\n`;
-    this.#singlyUntilMs = bundles ? 0 : Infinity;
+    this.#singlyUntilMs = bundles && !network.mocked ? 0 : Infinity;
   }
 
   get bundles() {
@@ -100,7 +99,7 @@ class Transport {
     if (versions || status === 200) this.#announced = /(?:^|,) *1 *(?:,|$)/.test(versions ?? '');
   }
 
-  /** @param {Connection} connection */
+  /** @param {Connection | Relay} connection */
   freed(connection) {
     this.#idle.push(connection);
     this.#schedule();
@@ -150,7 +149,7 @@ class Transport {
     for (let idle; (idle = this.#idle.pop()); idle.close()) {
       if (idle.usable) return idle;
     }
-    const connection = new Connection(this.network, this);
+    const connection = this.network.relay ? new Relay(this.network.relay, this) : new Connection(this.network, this);
     this.#connections += 1;
     return connection;
   }

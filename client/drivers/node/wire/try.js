@@ -2,9 +2,11 @@
 'use strict';
 
 const { timedOut } = require('../errors');
+const { hooks } = require('../runtime');
 
 /** @import { Call } from '../call' */
 /** @import { Network } from '../sdk/handler' */
+/** @import { Bill } from '../sdk/quota' */
 /** @import { Headers } from './parser' */
 /** @import { Signer } from './signer' */
 /** @typedef {{status: number, headers: Headers, text: string, bundled?: boolean, cut?: Error}} Answer `cut` ended its body early. */
@@ -17,6 +19,9 @@ class Try {
   holder;
   /** @type {(() => void) | undefined} */
   onEnd;
+  /** It is set while the try shares the fate of a bundle. @type {Bill | undefined} */
+  bill;
+  #startedClock = false;
   /** @type {((answer: Answer) => void) | undefined} */
   #resolve;
   /** @type {((error: unknown) => void) | undefined} */
@@ -27,10 +32,12 @@ class Try {
   #requestTimer;
 
   /** As in the SDK, the timeouts include the wait for a connection. @param {Call} call @param {Signer} signer @param {Network} network */
-  constructor(call, signer, { name, connectMs, requestMs, warnOfSlowRequest }) {
+  constructor(call, signer, { name, relay, connectMs, requestMs, warnOfSlowRequest }) {
     this.call = call;
     this.number = call.tries;
     this.signer = signer;
+    /** The caller's context, for monitors of HTTP. */
+    this.scope = relay && new hooks.AsyncResource('FastpathTry');
     /** @type {Promise<Answer>} */
     this.outcome = new Promise((resolve, reject) => {
       this.#resolve = resolve;
@@ -53,8 +60,13 @@ class Try {
   /** @param {number} clockOffsetMs */
   sent(clockOffsetMs) {
     this.clockOffsetMs = clockOffsetMs;
-    this.call.noteSent();
+    this.#startedClock = this.call.noteSent();
     clearTimeout(this.#connectTimer);
+  }
+
+  /** The request handler had it, but found no connection. */
+  unsent() {
+    if (this.#startedClock && !this.ended) this.call.retryUntilMs = Infinity;
   }
 
   /** As in the SDK, requestTimeout does not cover the answer's body. */
@@ -64,6 +76,7 @@ class Try {
 
   /** @param {Answer} answer */
   answer(answer) {
+    if (answer.bundled && !this.ended) this.bill = undefined;
     this.#end();
     this.#resolve?.(answer);
   }

@@ -72,6 +72,12 @@ it('a burst waits in the driver, as it does in the SDK', async (test) => {
   await gets(db, 450);
 });
 
+it('a burst of 12,000 writes is accepted whole', async (test) => {
+  const [fake, db] = await acquainted(test);
+  await Promise.all(times(12_000, (id) => db.put({ TableName: 'things', Item: { id } })));
+  assert.equal(fake.calls.length, 12_000);
+});
+
 it('timers that were faked before the import hold no call', async (test) => {
   const { stdout } = await runNode('-e', `
     require('node:timers').setImmediate = require('node:timers/promises').setImmediate = () => new Promise(() => {});

@@ -1,14 +1,14 @@
-// A program's own code never vanishes: its calls go to the SDK, and the driver says why.
+// A program's own code never vanishes: the driver runs it, or its calls go to the SDK and the driver says why.
 'use strict';
 
 const assert = require('node:assert/strict');
 const { AsyncLocalStorage } = require('node:async_hooks');
 const http = require('node:http');
 const { it } = require('node:test');
-const { DynamoDB } = require('@aws-sdk/client-dynamodb');
-const { DynamoDBDocument, GetCommand, NumberValue } = require('@aws-sdk/lib-dynamodb');
-const { NotAcceleratedError, accelerate, status } = require('fastpath-driver');
-const { counts, echo, fast, gateway, get, refusal, slow } = require('./support');
+const { DynamoDB, GetItemCommand } = require('@aws-sdk/client-dynamodb');
+const { DeleteCommand, DynamoDBDocument, GetCommand, NumberValue } = require('@aws-sdk/lib-dynamodb');
+const { NotAcceleratedError, accelerate, bust, status } = require('fastpath-driver');
+const { counts, echo, fast, gateway, get, outcome, refusal, slow, times } = require('./support');
 
 const noting = (note) => (next) => (args) => {
   note();
@@ -38,18 +38,154 @@ async function assertFallsBack(db, reason, warnings) {
   assert.deepEqual(warnings(), [`This DynamoDB client is not accelerated: ${after.reason}`]);
 }
 
+for (const [name, change] of Object.entries({
+  'middleware on the input': (db, note) => db.middlewareStack.add((next, { commandName }) => async (args) => {
+    const result = await next({ ...args, input: { ...args.input, TableName: 'others' } });
+    note(commandName, result.output.Item, result.response.statusCode);
+    return result;
+  }, { name: 'rename' }),
+  'middleware that answers by itself': (db, note) => db.middlewareStack.add((next) => (args) => {
+    note();
+    return args.input.Key.id === 'b' ? { output: { Item: 'mocked' } } : next(args);
+  }),
+  'middleware on typed values': (db, note) => db.middlewareStack.addRelativeTo((next) => (args) => note(args.input.Key) ?? next(args),
+    { name: 'typed', relation: 'after', toMiddleware: 'DocumentMarshall' }),
+  'middleware that reads the request': (db, note) => db.middlewareStack.add((next, context) => (args) => {
+    const { headers, hostname, body } = args.request;
+    note(headers['x-amz-target'], headers['content-length'], hostname, JSON.parse(Buffer.from(body)), context.endpointV2.url.hostname);
+    return next(args);
+  }, { step: 'build' }),
+  'middleware that repeats the request': (db, note) => db.middlewareStack.add((next) => (args) => next(args).then(() => note() ?? next(args)), { step: 'build' }),
+  'a logger': (db, note) => Object.assign(db.config, { logger: { info: ({ commandName, input, output }) => note(commandName, input, output) } }),
+  'a wrapper of send': (db, note, test) => wrap(test, db, 'send', note),
+  'an agent of its own': (db, note) => db.config.requestHandler.updateHttpClientConfig('httpAgent', new (class extends http.Agent {
+    addRequest(...args) { return note() ?? super.addRequest(...args); }
+  })()),
+})) {
+  it(`${name} runs as in the SDK, and the calls are accelerated`, async (test) => {
+    async function play(before, after) {
+      const [fake, seen] = [await gateway(test), []];
+      const db = before(slow(fake.config));
+      change(db, (...args) => void seen.push(structuredClone(args)), test);
+      after(db);
+      const ends = [await outcome(db.get(get('a'))), await outcome(db.get(get('b'))), await outcome(db.get(get('c', { AttributesToGet: ['id'] })))];
+      return [{ ends, seen, sent: fake.calls.map(({ input }) => input) }, await counts(db)];
+    }
+    const [same, required] = [(db) => db, (db) => accelerate(db, { required: true })];
+    const [expected] = await play(same, same);
+    assert.ok(expected.seen.length >= 3);
+    for (const [actual, { accelerated, sdk }] of [await play(required, same), await play(same, required)]) {
+      assert.deepEqual([actual, accelerated > 0, sdk], [expected, true, 1]);
+    }
+  });
+}
+
+it('trace headers and a user agent from middleware reach the server', async (test) => {
+  const fake = await gateway(test);
+  const db = fast(fake.config);
+  db.middlewareStack.addRelativeTo((next) => (args) => {
+    args.request.headers['x-amzn-trace-id'] = `Root=${args.input.Key.id.S}`;
+    args.request.headers['user-agent'] += ' shop/1';
+    return next(args);
+  }, { relation: 'after', toMiddleware: 'getUserAgentMiddleware' });
+  await db.get(get('a'));
+  await Promise.all([db.get(get('b')), db.get(get('c'))]);
+  assert.deepEqual(fake.calls.map((call) => call.trace ?? call.headers['x-amzn-trace-id']), ['Root=a', 'b', 'c']);
+  for (const { headers } of fake.calls) assert.match(headers['user-agent'], /^aws-sdk-js.* shop\/1 fastpath-driver$/);
+});
+
+it('credentials that middleware sets sign its call', async (test) => {
+  const fake = await gateway(test);
+  const db = fast(fake.config);
+  const credentials = async () => ({ accessKeyId: 'B', secretAccessKey: 'b' });
+  db.middlewareStack.add(noting(() => Object.assign(db.config, { credentials })), { step: 'build' });
+  await db.get(get('a'));
+  assert.match(fake.calls[0].headers.authorization, /Credential=B\//);
+});
+
+for (const [part, change, arrived] of [
+  ['header tenant', ({ headers }) => Object.assign(headers, { tenant: 'a' }), ({ calls }) => /SignedHeaders=.*tenant/.test(calls[0].headers.authorization)],
+  ['body', (request) => Object.assign(request, { body: Buffer.from(request.body).toString().replace('things', 'others') }), ({ body }) => /others/.test(body)],
+  ['address', (request) => Object.assign(request, { path: '/inner' }), ({ url }) => url === '/inner'],
+  ['signer', (_, context) => Object.assign(context.__smithy_context.selectedHttpAuthScheme, { signer: { sign: async (request) => request } }),
+    ({ calls }) => !calls[0].headers.authorization],
+]) {
+  it(`middleware that changes the ${part} runs once, and the SDK takes over`, async (test) => {
+    const [fake, warnings, hook] = [await gateway(test), warningsOf(test), test.mock.fn(change)];
+    const client = new DynamoDB(fake.config);
+    client.middlewareStack.add((next, context) => (args) => hook(args.request, context) && next(args), { step: 'build' });
+    await assert.rejects(accelerate(DynamoDBDocument.from(client), { required: true }).delete(get('a')), NotAcceleratedError);
+    await assertFallsBack(accelerate(DynamoDBDocument.from(client)), new RegExp(`changes the request's ${part}`), warnings);
+    assert.deepEqual([hook.mock.callCount(), fake.requests.map(arrived)], [3, [true, true]]);
+  });
+}
+
+for (const [owner, name, sizes] of [[http, 'request', [1, 3]], [http.Agent.prototype, 'addRequest', [1, 1, 1, 1]]]) {
+  it(`a hook in ${name} sees requests of ${sizes} calls in their context, whatever is skipped`, async (test) => {
+    const [fake, context, seen] = [await gateway(test), new AsyncLocalStorage(), []];
+    const db = fast(fake.config, { skipMiddleware: ['send', 'http.request'] });
+    if (owner === http) wrap(test, owner, name, () => {}); // Newer SDKs keep the function that they first found.
+    wrap(test, ...(owner === http ? [http.ClientRequest.prototype, 'end'] : [owner, name]), () => seen.push(context.getStore()));
+    await context.run('first', () => db.get(get('a')));
+    await Promise.all(times(3, (n) => context.run(n, () => db.get(get(n)))));
+    assert.deepEqual([fake.requests.map(({ calls }) => calls.length), seen], [sizes, ['first', 0, 1, 2].slice(0, sizes.length)]);
+  });
+}
+
+it('no option bypasses a mock of send', async (test) => {
+  const fake = await gateway(test);
+  const db = fast(fake.config, { skipMiddleware: ['send', 'http.request'] });
+  test.mock.method(DynamoDBDocument.prototype, 'send', async () => 'mocked');
+  assert.deepEqual([await db.delete(get('a')), fake.calls], ['mocked', []]);
+});
+
+it("a test's mock of the client is returned as it is", async (test) => {
+  const warnings = warningsOf(test);
+  for (const mock of [undefined, {}, { send() {} }, { get() {}, config: { serviceId: 'DynamoDB' } }]) {
+    assert.equal(accelerate(mock, { required: true, cache: { things: { maxAgeMs: 1 } } }), mock);
+    bust(mock, 'things');
+    assert.match((await status(mock)).reason, /mock/);
+  }
+  assert.equal(warnings().length, 1);
+});
+
+it('document clients follow their inner client, whether they are older or newer', async (test) => {
+  const client = new DynamoDB((await gateway(test)).config);
+  const older = DynamoDBDocument.from(client);
+  const newer = DynamoDBDocument.from(accelerate(client, { required: true }));
+  const own = accelerate(DynamoDBDocument.from(client), { bundles: false });
+  for (const db of [older, newer, own]) assert.deepEqual((await db.get(get('a'))).Item, { id: 'a' });
+  assert.deepEqual(await Promise.all([client, older, newer, own].map(async (db) => (await counts(db)).accelerated)), [2, 2, 2, 1]);
+});
+
+it('a stack that the program joins with another keeps the middleware of both', async (test) => {
+  const [db, note] = [fast((await gateway(test)).config), test.mock.fn()];
+  const { middlewareStack: more } = new GetCommand({});
+  more.add(noting(note));
+  db.middlewareStack = db.middlewareStack.concat(more);
+  await db.get(get('a'));
+  assert.deepEqual([note.mock.callCount(), (await status(db)).accelerated], [1, false]);
+});
+
+it('cacheMiddleware keeps no call from the driver', async (test) => {
+  const client = new DynamoDB({ ...(await gateway(test)).config, cacheMiddleware: true });
+  const read = async (S) => assert.deepEqual((await client.getItem({ TableName: 'things', Key: { id: { S } } })).Item, { id: { S } });
+  await read('a');
+  accelerate(client, { required: true });
+  await Promise.all([...'bcd'].map(read));
+  assert.equal((await counts(client)).accelerated, 3);
+});
+
 for (const [reason, change] of [
-  [/"encrypt"/, (db, note) => db.middlewareStack.add(noting(note), { name: 'encrypt' })],
-  [/without a name/, (db, note) => db.middlewareStack.use({ applyToStack: (stack) => stack.add(noting(note)) })],
-  [/"beside"/, (db, note) => db.middlewareStack.addRelativeTo(noting(note), { name: 'beside', relation: 'after', toMiddleware: 'DocumentMarshall' })],
+  [/"sign" runs for each try/, (db, note) => db.middlewareStack.add(noting(note), { name: 'sign', step: 'finalizeRequest' })],
+  [/without a name/, (db, note) => db.middlewareStack.use({ applyToStack: (stack) => stack.add(noting(note), { step: 'deserialize' }) })],
+  [/"audit" works on the HTTP request/, (db, note) => db.middlewareStack.add(noting(note), { name: 'audit', step: 'build' })],
+  [/"beside"/, (db, note) => db.middlewareStack.addRelativeTo(noting(note), { name: 'beside', relation: 'after', toMiddleware: 'endpointV2Middleware' })],
   [/was replaced/, (db, note) => db.middlewareStack.add(noting(note), { name: 'loggerMiddleware', override: true })],
   [/"getUserAgentMiddleware" was replaced/, (db, note) => db.middlewareStack.add(noting(note),
     { name: 'getUserAgentMiddleware', step: 'build', priority: 'low', override: true })],
   [/endpointProvider/, (db, note, test) => wrap(test, db.config, 'endpointProvider', note)],
   [/own signer/, (db, note, test) => wrap(test, db.config, 'signer', note)],
-  [/"http.request"/, (_, note, test) => wrap(test, http.Agent.prototype, 'addRequest', note)],
-  [/a logger/, (db, note) => Object.assign(db.config, { logger: { info: note } })],
-  [/"send"/, (db, note, test) => wrap(test, DynamoDBDocument.prototype, 'send', note)],
   [/requestHandler/, (db, note, test) => wrap(test, db.config.requestHandler, 'handle', note)],
 ]) {
   for (const late of [false, true]) {
@@ -71,19 +207,12 @@ function signing(config, sign) {
 }
 
 for (const [reason, make] of [
-  [/httpAgent/, (config) => slow({ ...config, requestHandler: { httpAgent: new (class Proxying extends http.Agent {})() } })],
   [/signs requests/, (config) => signing(config, async (request) => request)],
   [/header x-own/, (config) => signing(config, async (request) => Object.assign(request.headers, { 'x-own': '1' }) && request)],
   [/own signer/, (config) => slow({ ...config, signer: { sign: async (...args) => (await slow(config).config.signer()).sign(...args) } })],
-  [/"http.request"/, (config, test) => wrap(test, http, 'request', () => {}) ?? slow(config)],
   [/SDK has changed/, (config) => {
     const db = slow(config);
     delete db.config.endpointDiscoveryCommandCtor;
-    return db;
-  }],
-  [/unknown setting novelty/, (config) => {
-    const db = slow(config);
-    db.config.requestHandler.updateHttpClientConfig('novelty', 1);
     return db;
   }],
 ]) {
@@ -98,8 +227,8 @@ for (const [reason, make] of [
 
 it('an SDK whose commands have new middleware falls back', async (test) => {
   const [db, warnings] = [accelerate(slow((await gateway(test)).config)), warningsOf(test)];
-  const { resolveMiddleware } = GetCommand.prototype;
-  test.mock.method(GetCommand.prototype, 'resolveMiddleware', function withMore(...args) {
+  const { resolveMiddleware } = GetItemCommand.prototype;
+  test.mock.method(Object.getPrototypeOf(GetItemCommand.prototype), 'resolveMiddleware', function withMore(...args) {
     this.middlewareStack.add((next) => next, { name: 'compression', override: true });
     return resolveMiddleware.apply(this, args);
   });
@@ -126,14 +255,14 @@ it('calls that start together reach the endpoints of their own tenants', async (
 
 it('named middleware may be skipped, and removed middleware is no obstacle', async (test) => {
   const [db, note] = [fast((await gateway(test)).config, { skipMiddleware: ['metrics'] }), test.mock.fn()];
-  for (const name of ['metrics', 'other']) db.middlewareStack.add(noting(note), { name });
+  for (const name of ['metrics', 'other']) db.middlewareStack.add(noting(note), { name, step: 'deserialize' });
   await assert.rejects(db.get(get('a')), NotAcceleratedError);
   db.middlewareStack.remove('other');
   await db.get(get('a'));
   assert.equal(note.mock.callCount(), 0);
 });
 
-it('only that call goes to the SDK which has middleware, a subclass or an unknown option', async (test) => {
+it('only that call goes to the SDK which has middleware or an unknown option', async (test) => {
   const [db, note] = [fast((await gateway(test)).config), test.mock.fn()];
   const command = new GetCommand(get('a'));
   await db.send(command);
@@ -147,7 +276,16 @@ it('only that call goes to the SDK which has middleware, a subclass or an unknow
   })({ name: 'a' }));
   await db.get(get('a'), { requestTimeout: 1e6 });
   await db.get(get('a'));
-  assert.deepEqual([note.mock.callCount(), await counts(db)], [2, { accelerated: 2, bundled: 0, cached: 0, sdk: 4 }]);
+  assert.deepEqual([note.mock.callCount(), await counts(db)], [2, { accelerated: 4, bundled: 0, cached: 0, sdk: 2 }]);
+});
+
+it("a command that overrides the client's middleware goes to the SDK, and still empties the cache", async (test) => {
+  const [fake, note] = [await gateway(test), test.mock.fn()];
+  const db = fast(fake.config, { cache: { things: { maxAgeMs: 1e6 } } });
+  const command = new DeleteCommand(get('a'));
+  command.middlewareStack.add(noting(note), { name: 'hostHeaderMiddleware', step: 'build', priority: 'low', override: true });
+  for (const each of [new GetCommand(get('a')), command, new GetCommand(get('a'))]) await db.send(each);
+  assert.deepEqual([note.mock.callCount(), fake.calls.length, (await counts(db)).sdk], [1, 3, 1]);
 });
 
 it('a second document client changes the options of the first, as in the SDK', async (test) => {
@@ -189,7 +327,9 @@ it("a Lambda's trace id reaches the server", async (test) => {
 });
 
 it('wrong arguments are named', () => {
-  assert.throws(() => accelerate({}), /takes a DynamoDB client/);
+  for (const wrong of [null, 'users', Promise.resolve(slow()), { send() {}, config: { serviceId: 'S3' } }]) {
+    assert.throws(() => accelerate(wrong), /takes a DynamoDB client/);
+  }
   assert.throws(() => accelerate(fast(), {}), /already accelerated/);
   assert.throws(() => fast({}, { require: true }), /require is unknown/);
   assert.throws(() => fast({}, { maxPending: 0 }), /maxPending must/);

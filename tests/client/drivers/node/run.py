@@ -1,6 +1,7 @@
-"""Tests the driver for Node.js as a package, installed outside the checkout: run.py oldest|newest|lint FOLDER [TEST]...
+"""Tests the driver for Node.js as a package, installed outside the checkout: run.py oldest|newest|setups|lint FOLDER [TEST]...
 
 `oldest` uses the oldest supported SDK and the system's Node.js, and `newest` the newest SDK and Node.js 24.
+`setups` tries real monitors, mocks, bundlers and runtimes. They take 700 MB, so only the long run has them.
 FOLDER keeps npm's packages. A TEST is a name such as `cache`. FASTPATH_BIN names the folder of fastpathd.
 """
 
@@ -20,6 +21,7 @@ import npm  # noqa: E402
 from node import ROOT  # noqa: E402
 
 NODE_24 = ROOT / ".build/nodejs-24"
+RELAYED = ("errors", "faults")  # These run again with a monitor of HTTP, so that the SDK's handler carries the requests.
 
 
 def install(packages: pathlib.Path, outside: pathlib.Path) -> pathlib.Path:
@@ -38,13 +40,13 @@ def lint(project: pathlib.Path) -> None:
     tools = project.parent / "node_modules/.bin"
     source = shutil.copytree(project / "node_modules/fastpath-driver", project / "source")  # Both tools skip node_modules.
     subprocess.run([tools / "oxlint", "--deny-warnings", "-D", "correctness", "-D", "eqeqeq", "-D", "no-var", "-D", "prefer-const",
-                    source, *project.glob("*.js"), *project.glob("newest/*.js")], cwd=project, check=True)
+                    source, *project.glob("*.js"), *project.glob("newest/*.js"), *project.glob("setups/*js")], cwd=project, check=True)
     shutil.copy(project / "usage.mts", project / "usage.cts")
     subprocess.run([tools / "tsc", "--noEmit", "--checkJs", "--strict", "--noUnusedLocals", "--skipLibCheck", "--module", "node16",
                     "--target", "es2022", "--lib", "es2022", "usage.mts", "usage.cts", *source.rglob("*.js")], cwd=project, check=True)
 
 
-def test(project: pathlib.Path, files: list[pathlib.Path]) -> None:
+def test(project: pathlib.Path, files: list[pathlib.Path], relayed: tuple[str, ...]) -> None:
     environment = {name: value for name, value in os.environ.items() if not name.startswith("AWS_")}
     environment.update(AWS_EC2_METADATA_DISABLED="true", AWS_CONFIG_FILE=os.devnull, AWS_SHARED_CREDENTIALS_FILE=os.devnull,
                        AWS_ACCESS_KEY_ID="dev", AWS_SECRET_ACCESS_KEY="dev", AWS_REGION="local")
@@ -53,17 +55,21 @@ def test(project: pathlib.Path, files: list[pathlib.Path]) -> None:
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as node:
         try:
             (environment["AWS_ENDPOINT_URL"],) = re.findall(r"AWS_ENDPOINT_URL=(.*)", node.stdout.read())
-            failed = [file.name for file in files
-                      if subprocess.run(["node", "--expose-gc", file], cwd=project, env=environment, check=False).returncode]
+            runs = [[file] for file in files] + [[file, "relayed"] for file in files if file.name.split(".")[0] in relayed]
+            failed = [" ".join([file.name, *way]) for file, *way in runs
+                      if subprocess.run(["node", "--expose-gc", file, *way], cwd=project, env=environment, check=False).returncode]
         finally:
             node.terminate()
     if failed or not files:
-        sys.exit(f"failed: {' '.join(failed) or 'there is no such test'}")
+        sys.exit(f"failed: {', '.join(failed) or 'there is no such test'}")
 
 
 def main(part: str, folder: str, *names: str) -> None:
-    sdk = "oldest" if part == "oldest" else "newest"
-    if sdk == "newest":
+    sdk = "newest" if part == "lint" else part
+    if part == "setups" and not effort.LONG:
+        print(f"skipped: {effort.ONLY_LONG}")
+        sys.exit(77)
+    if sdk != "oldest":
         if not (NODE_24 / "installed").exists():
             print("skipped: there is no Node.js 24; tests/run installs it if micromamba is on PATH")
             sys.exit(77)
@@ -77,8 +83,9 @@ def main(part: str, folder: str, *names: str) -> None:
         if part == "lint":
             lint(project)
         else:
-            files = sorted([*project.glob("*.test.js"), *project.glob(f"{sdk}/*.test.js")])
-            test(project, [file for file in files if not names or file.name.split(".")[0] in names])
+            files = sorted([*([] if part == "setups" else project.glob("*.test.js")), *project.glob(f"{sdk}/*.test.js")])
+            chosen = [file for file in files if not names or file.name.split(".")[0] in names]
+            test(project, chosen, () if part == "oldest" and not effort.LONG else RELAYED)
 
 
 if __name__ == "__main__":

@@ -16,6 +16,13 @@ const { accelerate, status } = require('fastpath-driver');
 
 const PATIENCE_MS = 120_000;
 
+// As a monitor does. run.py repeats some tests in this way.
+const RELAYED = process.argv[2] === 'relayed';
+if (RELAYED) {
+  const { request } = http;
+  http.request = (...args) => request(...args);
+}
+
 const amount = (usual, inLongRun) => (process.env.FASTPATH_LONG ? inLongRun : usual);
 const times = (count, make) => Array.from({ length: count }, (_, index) => make(index));
 const get = (id, more) => ({ TableName: 'things', Key: { id }, ...more });
@@ -138,6 +145,6 @@ function randomness(seed = Number(process.env.FASTPATH_SEED)) {
 }
 
 module.exports = {
-  amount, counts, echo, eventually, fast, gateway, get, listen, never, outcome, randomness, refusal, retries, runNode, slow, table, times,
-  wallClock,
+  RELAYED, amount, counts, echo, eventually, fast, gateway, get, listen, never, outcome, randomness, refusal, retries, runNode,
+  slow, table, times, wallClock,
 };

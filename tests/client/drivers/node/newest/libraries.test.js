@@ -84,7 +84,7 @@ it("the README runs, and its hook makes OpenTelemetry's spans", async (test) => 
   assert.deepEqual(fake.calls.map((call) => call.trace ?? call.headers.traceparent.split('-')[1]), parents.map(({ traceId }) => traceId));
 });
 
-it("OpenTelemetry's own instrumentation keeps its spans, unless the program skips it", async (test) => {
+it("OpenTelemetry's own instrumentation keeps its spans, and the calls are accelerated", async (test) => {
   const { stdout } = await runNode('-e', `
     const { NodeTracerProvider } = require('@opentelemetry/sdk-trace-node');
     new NodeTracerProvider({ spanProcessors: [{ onStart: (span) => console.log(span.name), onEnd() {} }] }).register();
@@ -95,8 +95,8 @@ it("OpenTelemetry's own instrumentation keeps its spans, unless the program skip
       for (const skipMiddleware of [[], ['send']]) {
         const db = accelerate(new DynamoDB({ endpoint: '${(await gateway(test)).config.endpoint}' }), { skipMiddleware });
         await db.getItem({ TableName: 'things', Key: {} });
-        console.log((await status(db)).reason);
+        console.log((await status(db)).calls.accelerated);
       }
     })();`);
-  assert.equal(stdout, 'DynamoDB.GetItem\nits method "send" is wrapped\nundefined\n');
+  assert.equal(stdout, 'DynamoDB.GetItem\n1\n'.repeat(2));
 });
