@@ -28,7 +28,7 @@ def main():
         "FASTPATH_TEST_DATA": str(cluster.data), "FASTPATH_UP": str(harness.ROOT / "cluster/up")}
     # Those that kill nodes disturb what follows. Those that judge one transaction's answer come late: a
     # young cluster still moves leaders, and a transaction whose leader goes may be cancelled.
-    order = ("document", "libraries", "lingering", "operations", "retry_once", "streams", "sts", "kill_leader")
+    order = ("document", "libraries", "lingering", "operations", "retry_once", "streams", "sts", "kill_leader", "kill_burst")
     tests = [HERE / f"{name}.test.js" for name in order]
     if set(tests) != set(HERE.glob("*.test.js")):
         raise SystemExit("a file of tests is in no order")

@@ -4,7 +4,7 @@
 
 const { http, https, net } = require('../runtime');
 const { Name } = require('../wire/names');
-const { isWrapped } = require('./hooks');
+const { isWrapped } = require('./stack');
 
 /** @import { Socket, TcpNetConnectOpts } from 'node:net' */
 /** @import { Handle } from '../wire/relay' */

@@ -51,9 +51,6 @@ const reasonOf = (error) => (error instanceof TypeError ? `its SDK has changed (
 /** @param {Json | undefined} logger */
 const logs = (logger) => [logger?.info, logger?.error].some((method) => method && !EMPTY_METHOD.test(String(method)));
 
-/** Whether instrumentation or a mock has replaced a function. @param {Function} actual @param {RegExp} source A part of the original. */
-const isWrapped = (actual, source) => '__wrapped' in actual || !source.test(Function.prototype.toString.call(actual));
-
 /** Returns a new command of the same class, or nothing for a subclass that does more than the SDK's. @param {Json} command */
 function sampleOf(command) {
   let definitions = 0;
@@ -175,4 +172,4 @@ class Hooks {
   }
 }
 
-module.exports = { Hooks, isKnown, isWrapped, reasonOf };
+module.exports = { Hooks, isKnown, reasonOf };

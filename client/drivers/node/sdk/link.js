@@ -5,10 +5,11 @@ const { lack } = require('../runtime');
 const { Signer } = require('../wire/signer');
 const { Transport } = require('../wire/transport');
 const { checkHandler, httpFunctions, networkOf } = require('./handler');
-const { isWrapped, reasonOf } = require('./hooks');
+const { reasonOf } = require('./hooks');
 const { shareBill } = require('./quota');
 const { endpointOf, rehearse, signedWith } = require('./rehearsal');
 const { Draft } = require('./request');
+const { isWrapped } = require('./stack');
 
 /** @import { Settings } from '../options' */
 /** @import { Headers } from '../wire/parser' */

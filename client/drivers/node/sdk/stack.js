@@ -8,6 +8,9 @@
 
 const CHANGES = Symbol('changes');
 
+/** Whether instrumentation or a mock has replaced a function. @param {Function} actual @param {RegExp} source A part of the original. */
+const isWrapped = (actual, source) => '__wrapped' in actual || !source.test(Function.prototype.toString.call(actual));
+
 /** Unlike `identify`, it misses no middleware whose place depends on another stack. @param {Json} stack */
 function entriesOf(stack) {
   /** @type {Entry[]} */
@@ -83,7 +86,10 @@ function lieBeneath(client, standIn, observer) {
   let middleware;
   // It is a real stack, and always the same one, because OpenTelemetry wraps the methods of each stack that it meets.
   const shell = emptied(stack);
-  shell.add(/** @type {Middleware} */ (last, context) => middleware(last, context));
+  /** @type {Middleware} */
+  const resolve = (last, context) => middleware(last, context);
+  if (isWrapped(shell.resolve, /\.reverse\(\)/)) shell.add(resolve);
+  else shell.resolve = resolve; // It saves the sorting.
 
   const whole = (/** @type {Json} */ other) => {
     const joined = stack.clone();
@@ -108,16 +114,21 @@ function lieBeneath(client, standIn, observer) {
 /** Only the last handler knows the options of `send`. It gives them to the request handler at once, so a stub can catch them.
  * @param {Handler} last @param {Json} handler @returns {Json | undefined} */
 function optionsOf(last, handler) {
-  const own = Object.hasOwn(handler, 'handle') ? handler.handle : undefined;
+  const owner = Object.hasOwn(handler, 'handle') ? handler : Object.getPrototypeOf(handler);
+  if (!Object.hasOwn(owner, 'handle')) return undefined;
+  const { handle } = owner;
   let options;
-  if (!Reflect.set(handler, 'handle', (/** @type {unknown} */ _, /** @type {Json} */ given) => { options = given; })) return undefined;
+  /** @this {Json} @param {unknown} _ @param {Json} given */
+  function stub(_, given) {
+    if (this === handler) options = given;
+  }
+  if (!Reflect.set(owner, 'handle', stub)) return undefined;
   try {
-    last({})?.catch(() => {}); // Another handler has got no request.
+    last({})?.catch(() => {}); // A handler of another class has got no request.
   } finally {
-    if (own) handler.handle = own;
-    else delete handler.handle;
+    owner.handle = handle;
   }
   return options;
 }
 
-module.exports = { changesOf, entriesOf, lieBeneath, optionsOf, orderOf, probe };
+module.exports = { changesOf, entriesOf, isWrapped, lieBeneath, optionsOf, orderOf, probe };

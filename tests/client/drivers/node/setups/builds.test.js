@@ -42,7 +42,8 @@ async function byEsbuild(outfile, options) {
 
 async function byWebpack(filename, target) {
   const { compilation } = await promisify(webpack)({
-    entry: await program(), mode: 'production', target, optimization: { minimize: false }, performance: false, output: { path: process.cwd(), filename },
+    entry: await program(), mode: 'production', target, optimization: { minimize: false }, performance: false,
+    output: { path: process.cwd(), filename, publicPath: '', asyncChunks: false },
   });
   assert.deepEqual(compilation.errors, []);
   return filename;

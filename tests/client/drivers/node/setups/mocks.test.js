@@ -67,6 +67,6 @@ for (const [runner, mocker, ending, command] of [['jest', 'jest', 'cjs', ['jest/
       fs.writeFileSync(`${runner}/${name}.test.${ending}`, `${mocks}\n${imports}test('${name}', async () => { ${body} }, 120000);`.replaceAll('M.', `${mocker}.`));
     }
     const { stdout, stderr } = await runNode(`../node_modules/${command[0]}`, ...command.slice(1), runner);
-    assert.match(stdout + stderr, /Tests.* 5 passed/);
+    assert.match(stdout + stderr, /Tests.*5 passed/);
   });
 }

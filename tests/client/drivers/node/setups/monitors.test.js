@@ -23,7 +23,8 @@ for (const monitor of ['OpenTelemetry', 'Sentry', 'Datadog', 'X-Ray', 'Powertool
       DD_REMOTE_CONFIGURATION_ENABLED: 'false',
       DD_TRACE_STARTUP_LOGS: 'false',
     });
-    const run = async (way) => JSON.parse((await runNode('setups/monitored.js', monitor, way, await table({ id: 'S' }))).stdout.trim().split('\n').at(-1));
+    const TableName = await table({ id: 'S' });
+    const run = async (way) => JSON.parse((await runNode('setups/monitored.js', monitor, way, TableName)).stdout.trim().split('\n').at(-1));
     const [expected, { result, spans, calls }] = [await run('sdk'), await run('driver')];
     test.diagnostic(`${spans.length} spans, ${JSON.stringify(calls)}`);
     assert.deepEqual([result, spans], [expected.result, expected.spans]);
