@@ -4,10 +4,12 @@
 const { Application } = require('./application');
 const { obey } = require('./commands');
 const { Load } = require('./load');
+const { MONITORS } = require('./monitors');
 
 /** @import { Table, Way } from './store' */
 
 const [items, index, processes] = process.argv.slice(2).map(Number);
+const trace = MONITORS[process.env.FASTPATH_MONITOR ?? '']?.();
 
 /** @type {Application} */
 let application;
@@ -30,7 +32,7 @@ const COMMANDS = {
   /** @param {{workload: string, seconds: number, rate: number, callers: number}} run Without a rate, the loop is closed. */
   run({ workload, seconds, rate, callers }) {
     load = new Load(application.source(workload), seconds);
-    return rate > 0 ? load.open(rate) : load.closed(callers);
+    return rate > 0 ? load.open(rate) : load.closed(callers, trace);
   },
   rate: (rate) => load?.setRate(rate),
   stop: () => load?.stop(),

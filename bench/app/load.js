@@ -3,6 +3,7 @@
 
 const { setTimeout: sleep } = require('node:timers/promises');
 
+/** @import { Trace } from './monitors' */
 /** @typedef {{gets: number, stale: number}} Reads */
 /** @typedef {{name: string, run: (reads: Reads) => Promise<unknown>}} Operation */
 /**
@@ -11,6 +12,7 @@ const { setTimeout: sleep } = require('node:timers/promises');
  */
 
 const OUTSTANDING_LIMIT = 4096;
+const OPERATIONS_PER_TRACE = 5;
 const DRAIN_LIMIT_MS = 60_000;
 // Node's timers count whole milliseconds. Without this allowance, their rounding would hide the differences between quick stores.
 const TIMER_SLACK_MS = 2;
@@ -57,10 +59,13 @@ class Load {
     return this.#finish();
   }
 
-  /** @param {number} callers Each always has one operation in flight. */
-  closed(callers) {
+  /** @param {number} callers Each always has one operation in flight. @param {Trace} [trace] */
+  closed(callers, trace) {
+    const operate = async (most = Infinity) => {
+      for (let now = performance.now(), count = 0; now < this.end && count < most; now = performance.now(), count += 1) await this.#run(now);
+    };
     const call = async () => {
-      for (let now = performance.now(); now < this.end; now = performance.now()) await this.#run(now);
+      while (performance.now() < this.end) await (trace ? trace(() => operate(OPERATIONS_PER_TRACE)) : operate());
     };
     for (let i = 0; i < callers; i += 1) call();
     return this.#finish();

@@ -16,6 +16,7 @@ APP = pathlib.Path(__file__).resolve().parents[1] / "app"
 PYTHON = APP.parents[1] / ".build/application-python/bin/python"
 PYTHON_WORKLOADS = ("A", "B", "C", "mix")
 IN_FLIGHT = 64  # In a closed loop, over all processes.
+KEYS_PER_MONITOR = 100_000_000  # A process's new keys start from its number.
 
 
 @dataclass(frozen=True)
@@ -34,7 +35,7 @@ class Way:
 
     def of_process(self, index: int) -> "Way":
         """An accelerated client bundles the calls to one endpoint, so each of its processes has one gateway. So has Python's."""
-        return replace(self, urls=[self.urls[index % len(self.urls)]]) if self.client == "driver" or self.in_python else self
+        return replace(self, urls=[self.urls[index % len(self.urls)]]) if self.client.startswith("driver") or self.in_python else self
 
 
 def processor_s(pids: Sequence[int]) -> float:
@@ -88,13 +89,16 @@ class Callers:
         self._callers = self._in_node  # Those of the current way.
         self._servers = servers
         self._used_s = (0.0, 0.0)
+        self._monitored_in_node: list[Caller] = []
+        self._node_by_monitor = {"": self._in_node}
 
     def close(self) -> None:
-        for caller in self._in_node + self._in_python:
+        for caller in self._in_node + self._monitored_in_node + self._in_python:
             caller.close()
 
     def connect(self, way: Way) -> None:
-        self._callers = self._python_for(way.client.partition("-")[2]) if way.in_python else self._in_node
+        monitor = way.client.partition("-")[2]
+        self._callers = self._python_for(monitor) if way.in_python else self._node_for(monitor)
         for index, caller in enumerate(self._callers):
             caller.send("connect", asdict(way.of_process(index)))
         for caller in self._callers:
@@ -135,7 +139,7 @@ class Callers:
         """Compares the store with all writes so far. No run may be going on."""
         held = {table: dict(self._callers[0].ask("holdings", table)) for table in TABLES}
         for table in TABLES:
-            entries = (entry for caller in self._in_node + self._in_python for entry in caller.ask("ledger", table))
+            entries = (entry for caller in self._in_node + self._monitored_in_node + self._in_python for entry in caller.ask("ledger", table))
             yield from wrong_rows(table, entries, held[table])
         yield from torn_sales(held["products"], held["orders"])
 
@@ -153,6 +157,15 @@ class Callers:
         for caller in self._callers:
             caller.send(command, argument)
         return [caller.receive() for caller in self._callers]
+
+    def _node_for(self, monitor: str) -> list[Caller]:
+        """A monitor changes its whole process, so each has its own."""
+        if monitor not in self._node_by_monitor:
+            first, count = KEYS_PER_MONITOR * len(self._node_by_monitor), len(self._in_node)
+            variables = {**self._variables, "FASTPATH_MONITOR": monitor}
+            self._node_by_monitor[monitor] = [Caller(self._items, first + i, count, variables=variables) for i in range(count)]
+            self._monitored_in_node += self._node_by_monitor[monitor]
+        return self._node_by_monitor[monitor]
 
     def _processor_s(self) -> tuple[float, float]:
         return processor_s([caller.process.pid for caller in self._callers]), processor_s(self._servers)

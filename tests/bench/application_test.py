@@ -65,6 +65,19 @@ class Application(unittest.TestCase):
         self.assertIn("proposals 0000000299 has 0 writes", mismatch)
 
     @effort.only_long
+    def test_monitored_callers_in_node_keep_ledgers_too(self) -> None:
+        endpoint = self.start_node()
+        callers = self.enterContext(contextlib.closing(Callers(items=300, processes=1)))
+        callers.connect(Way("dynamodb", [endpoint], strong=True, client="sdk"))
+        callers.fill(["D"])
+        for client in ("driver-otel", "driver-sentry", "driver"):
+            callers.connect(Way("dynamodb", [endpoint], strong=True, client=client))
+            callers.begin("D", seconds=2)
+            tally = callers.finish().tally()
+            self.assertEqual((bool(tally.gets), sum(tally.failures.values())), (True, 0), client)
+        self.assertEqual(list(callers.mismatches()), [])
+
+    @effort.only_long
     def test_the_types_agree(self) -> None:
         folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(dir=PACKAGES)))  # tsc ignores NODE_PATH.
         shutil.copytree(ROOT / "bench/app", folder, dirs_exist_ok=True)

@@ -73,8 +73,9 @@ const CLIENTS = {
 /** @type {Record<string, Client>} */
 const made = {};
 
-/** A client and its connections last as long as the process. @param {string} name @param {string} endpoint */
-const clientOf = async (name, endpoint) => (made[`${name} ${endpoint}`] ??= await CLIENTS[name](endpoint));
+/** A client and its connections last as long as the process. A name may end with a monitor's.
+ * @param {string} name @param {string} endpoint */
+const clientOf = async (name, endpoint) => (made[`${name} ${endpoint}`] ??= await CLIENTS[name.split('-')[0]](endpoint));
 
 /** Changes the access key. Document clients take it at once, and keep their connections. @param {string} key "ID SECRET" */
 function useKey(key) {
