@@ -62,9 +62,9 @@ class Exchange {
     }
   }
 
-  /** Later, the cluster might not recognise a write's retry. */
+  /** Later, the cluster might not recognise a write's retry. Even a first try can leave after its retry, if a bundle still holds it. */
   get sendUntilMs() {
-    return Math.min(...this.#tries.map(({ number, call }) => (number > 1 ? call.retryUntilMs : Infinity)));
+    return Math.min(...this.#tries.map(({ number, call }) => (number > 1 || this.#tries.length > 1 ? call.retryUntilMs : Infinity)));
   }
 
   /** @template T @param {() => T} work */
