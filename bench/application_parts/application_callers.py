@@ -139,7 +139,8 @@ class Callers:
         """Compares the store with all writes so far. No run may be going on."""
         held = {table: dict(self._callers[0].ask("holdings", table)) for table in TABLES}
         for table in TABLES:
-            entries = (entry for caller in self._in_node + self._monitored_in_node + self._in_python for entry in caller.ask("ledger", table))
+            callers = self._in_node + self._monitored_in_node + self._in_python
+            entries = (entry for caller in callers for entry in caller.ask("ledger", table))
             yield from wrong_rows(table, entries, held[table])
         yield from torn_sales(held["products"], held["orders"])
 
