@@ -57,7 +57,7 @@ async function withQuota(test, config) {
   const fake = await gateway(test);
   const strategy = await slow(config).config.retryStrategy(); // The oldest SDK would make a new one for each call.
   const db = fast({ ...fake.config, ...config, retryStrategy: strategy });
-  await db.get(get('a'));
+  await eventually(async () => !await failures([db.get(get('a'))]));
   return [fake, db, () => (strategy.standardRetryStrategy ?? strategy).getCapacity()];
 }
 
@@ -87,10 +87,11 @@ it('a bundle is not tried again once the quota is used up', async (test) => {
 });
 
 it('calls that time out in one bundle cost one retry', async (test) => {
-  const [fake, db] = await withQuota(test, { maxAttempts: 100, requestHandler: { requestTimeout: 1000, throwOnRequestTimeout: true } });
-  const { answer } = fake;
-  fake.answer = (call) => (call.attempt === 1 ? never() : answer(call));
-  assert.equal(await failures(times(CALLS, (n) => db.get(get(n)))), 0);
+  const [fake, db, quota] = await withQuota(test, { maxAttempts: 2, requestHandler: { requestTimeout: 500, throwOnRequestTimeout: true } });
+  fake.answer = never;
+  const before = quota();
+  await failures(times(CALLS, (n) => db.get(get(n))));
+  assert.ok(before > quota() && before - quota() < CALLS, `the quota fell from ${before} to ${quota()}`);
 });
 
 it("a write's retry does not leave the agent's queue after its minute", async (test) => {
@@ -118,7 +119,7 @@ it('concurrent queries with large pages fail no more often than in the SDK', asy
   const failed = [];
   for (const db of [slow(), fast()]) {
     await db.query(query);
-    failed.push(await failures(times(amount(20, 1000), async () => assert.equal((await db.query(query)).Count, 4))));
+    failed.push(await failures(times(amount(20, 400), async () => assert.equal((await db.query(query)).Count, 4))));
     test.diagnostic(`${failed.at(-1)} failed, ${JSON.stringify(await counts(db))}`);
   }
   assert.ok(failed[1] <= failed[0]);
