@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <set>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -9,6 +10,7 @@
 #include "partition/model/key.h"
 #include "partition/requests/barrier_range.h"
 #include "partition/requests/fresh.h"
+#include "partition/requests/read_hashes.h"
 #include "storage/keys.h"
 
 namespace fastpath::node {
@@ -33,6 +35,7 @@ bool IsRelayOf(const Replica& replica, const std::string& table) {
 // The daemon gets this copy, so unknown fields stay out.
 api::BarrierRequest OnlyKeysOf(api::BarrierRequest request) {
   request.clear_table();
+  if (!request.keys().empty()) request.clear_reads();
   request.DiscardUnknownFields();
   return request;
 }
@@ -95,7 +98,8 @@ bool Relay::IsAbandoned(const Table& entry) const {
   return entry.polls.empty() && env_.clock->Monotonic() - entry.heard >= requests::kRelayWait_us;
 }
 
-void Relay::Barrier(Replica& replica, const api::BarrierRequest& request, ReplyDone done) {
+void Relay::Barrier(Replica& replica, const api::BarrierRequest& request, bool sees_all,
+                    ReplyDone done) {
   const api::Table* table = Admit(replica, request.table(), done);
   if (table == nullptr) return;
   api::Reply reply;
@@ -103,23 +107,33 @@ void Relay::Barrier(Replica& replica, const api::BarrierRequest& request, ReplyD
     reply.mutable_barrier();
     return std::move(done)(reply);
   }
-  if (static_cast<size_t>(request.keys_size()) > requests::kBarrierKeysLimit) {
+  if (static_cast<size_t>(request.keys_size()) > requests::kBarrierKeysLimit ||
+      static_cast<size_t>(request.reads_size()) > requests::kBarrierReadsLimit) {
     return Refuse(done, api::TOO_LARGE, "the barrier has too many keys");
   }
-  Table& entry = EntryOf(replica, *table);
   const bool has_keys = !request.keys().empty();
+  const bool has_reads = !has_keys && !request.reads().empty();
+  // A hash does not show whose key it is. The reads then ask with their keys, which are checked.
+  if (has_reads && !sees_all) {
+    reply.mutable_barrier()->set_space(table->space());
+    reply.mutable_barrier()->set_only_reads(true);
+    *reply.mutable_barrier()->mutable_open() = request.reads();
+    return std::move(done)(reply);
+  }
+  Table& entry = EntryOf(replica, *table);
+  const bool fits = entry.keyed_bytes + request.ByteSizeLong() <= kKeysLimitBytes;
   if (IsAbandoned(entry)) {
     reply = requests::NotFreshReply(table->name(), api::NotFresh::NO_DAEMON, kNoDaemon);
   } else if (waiting_ >= kBarriersLimit) {
     reply = requests::NotFreshReply(table->name(), api::NotFresh::NO_RELAY,
                                     absl::StrCat(kBarriersLimit, " barriers wait already"));
-  } else if (has_keys && entry.keyed_bytes + request.ByteSizeLong() > kKeysLimitBytes) {
+  } else if (has_keys && !fits) {
     reply = requests::NotFreshReply(table->name(), api::NotFresh::COPY,
                                     "too many keys wait for their rows");
   } else {
     ++waiting_;
     Waiter waiter{++last_number_, entry.used + requests::kRelayWait_us, std::move(done)};
-    if (has_keys) {
+    if (fits && (has_keys || has_reads)) {
       Keyed keyed{std::move(waiter), OnlyKeysOf(request)};
       entry.keyed_bytes += keyed.request.ByteSizeLong();
       entry.keyed.emplace(last_number_, std::move(keyed));
@@ -182,13 +196,17 @@ void Relay::EndPolls(std::vector<Waiter> polls, const Table& entry, uint64_t see
     result.set_epoch(epoch_);
     result.set_takes_keys(true);
     uint64_t highest = entry.barriers.empty() ? 0 : entry.barriers.back().number;
+    bool by_key = highest <= seen;
     for (auto each = entry.keyed.upper_bound(seen); each != entry.keyed.end(); ++each) {
-      api::RelayResult::Keyed& keyed = *result.add_keyed();
+      const bool has_reads = each->second.request.keys().empty();
+      by_key &= has_reads || each->second.request.by_key();
+      api::RelayResult::Keyed& keyed = has_reads ? *result.add_with_reads() : *result.add_keyed();
       keyed.set_number(each->first);
       *keyed.mutable_request() = each->second.request;
       highest = std::max(highest, each->first);
     }
     if (highest > seen) result.set_number(highest);
+    result.set_all_by_key(by_key && highest > seen);
     std::move(poll.done)(reply);
   }
 }
@@ -210,13 +228,15 @@ void Relay::Answer(const api::Table& table, Table& entry, const api::RelayReques
     reply.mutable_barrier()->set_space(table.space());
     *reply.mutable_barrier()->mutable_aside() = request.pass().aside();
     reply.mutable_barrier()->set_only_keys(!request.only().empty());
+    if (request.pass().only_reads()) return PassReads(entry, request, reply);
   }
   std::vector<ReplyDone> ended;
   std::vector<uint64_t> with_keys(request.only().begin(), request.only().end());
   if (request.only().empty()) {
     ended = TakeBarriers(entry, request.number());
     for (const auto& [number, keyed] : entry.keyed) {
-      if (request.fail().takes_keys() || number > request.number()) break;
+      if (number > request.number()) break;
+      if (request.fail().takes_keys() && !keyed.request.keys().empty()) continue;
       // With `only_keys`, the daemon gives each range an answer of its own.
       if (!request.pass().only_keys() || !requests::NamesRange(keyed.request))
         with_keys.push_back(number);
@@ -224,6 +244,22 @@ void Relay::Answer(const api::Table& table, Table& entry, const api::RelayReques
   }
   for (const uint64_t number : with_keys) TakeKeyed(entry, number, number, ended);
   EndBarriers(std::move(ended), reply);
+}
+
+void Relay::PassReads(Table& entry, const api::RelayRequest& request, const api::Reply& reply) {
+  const std::set<uint64_t> open(request.pass().open().begin(), request.pass().open().end());
+  for (const uint64_t number : request.only()) {
+    const auto found = entry.keyed.find(number);
+    if (found == entry.keyed.end() || found->second.request.reads().empty()) continue;
+    api::Reply own = reply;
+    own.mutable_barrier()->set_only_reads(true);
+    for (const uint64_t hash : found->second.request.reads()) {
+      if (open.contains(hash)) own.mutable_barrier()->add_open(hash);
+    }
+    std::vector<ReplyDone> ended;
+    TakeKeyed(entry, number, number, ended);
+    std::move(ended.front())(own);
+  }
 }
 
 std::vector<ReplyDone> Relay::TakeBarriers(Table& entry, uint64_t up_to) {

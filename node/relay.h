@@ -37,7 +37,8 @@ class Relay {
   Relay(const Environment& environment, const Shard* shard, const Redirects* redirects)
       : env_(environment), shard_(shard), redirects_(redirects) {}
 
-  void Barrier(Replica& replica, const api::BarrierRequest& request, ReplyDone done);
+  // `sees_all`: the sender may learn of any item that it has unwritten changes.
+  void Barrier(Replica& replica, const api::BarrierRequest& request, bool sees_all, ReplyDone done);
   // A poll waits for at most `wait`.
   void Serve(Replica& replica, const api::RelayRequest& request, Micros wait, ReplyDone done);
 
@@ -55,7 +56,7 @@ class Relay {
     raft::GroupId group = 0;
     uint32_t space = 0;
     std::deque<Waiter> barriers;      // By number.
-    std::map<uint64_t, Keyed> keyed;  // The barriers with keys, by number.
+    std::map<uint64_t, Keyed> keyed;  // The barriers with keys or reads, by number.
     size_t keyed_bytes = 0;
     std::vector<Waiter> polls;
     Micros heard = 0;  // From a daemon. At first it is the time at which the entry was made.
@@ -70,6 +71,8 @@ class Relay {
   // Tells each poll of the barriers after the number `seen`.
   void EndPolls(std::vector<Waiter> polls, const Table& entry, uint64_t seen) const;
   void Answer(const api::Table& table, Table& entry, const api::RelayRequest& request);
+  // Ends the barriers with reads that `only` names, each with its own part of `open`.
+  void PassReads(Table& entry, const api::RelayRequest& request, const api::Reply& reply);
   std::vector<ReplyDone> TakeBarriers(Table& entry, uint64_t up_to);
   void TakeKeyed(Table& entry, uint64_t first, uint64_t last, std::vector<ReplyDone>& taken);
   void EndBarriers(std::vector<ReplyDone> barriers, const api::Reply& reply) const;

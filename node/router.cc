@@ -276,7 +276,11 @@ void Router::Route(const api::Request& request, const requests::RequestTraits& t
       return as_command(partition::AdmitReceipts, request.settle_owed());
     case api::Request::kBarrier:
       if (Replica* replica = redirects_->Require(group, done)) {
-        relay_.Barrier(*replica, request.barrier(), std::move(done));
+        // A gateway keeps the answer to itself.
+        const bool sees_all =
+            request.has_caller() ||
+            pass.PermitFor(request).May(auth::Right::kRead, request.barrier().table());
+        relay_.Barrier(*replica, request.barrier(), sees_all, std::move(done));
       }
       return;
     case api::Request::kRelay:

@@ -15,11 +15,12 @@
 #include "partition/requests/aside_hashes.h"
 #include "partition/requests/barrier_index.h"
 #include "partition/requests/fresh.h"
+#include "partition/requests/read_hashes.h"
 
 namespace fastpath::client::internal {
 namespace {
 
-constexpr size_t kBarriersInFlightLimit = 4;  // For each table.
+constexpr size_t kBarriersInFlightLimit = 4;  // For each table, and as many with reads.
 constexpr size_t kFreshTablesLimit = 10'000;  // Past it, idle tables are forgotten.
 // After the relay's own limit, and before that of the reads.
 constexpr Micros kBarrierTimeout_us = requests::kFreshWait_us - 20'000;
@@ -188,6 +189,29 @@ bool MayReadAside(const api::Request& request, std::string_view table, const Rou
   });
 }
 
+// The result is empty if the read can reach any item, or has an invalid key.
+std::vector<uint64_t> HashesOfRead(const api::Request& read, std::string_view table) {
+  std::vector<uint64_t> hashes;
+  bool valid = true;
+  const auto add = [&](const std::string& partition, const std::string& sort) {
+    const absl::StatusOr<uint64_t> first = HashOfEncoded(partition);
+    std::optional<uint64_t> second;
+    if (!sort.empty()) {
+      if (const absl::StatusOr<uint64_t> hash = HashOfEncoded(sort); hash.ok()) second = *hash;
+    }
+    valid &= first.ok();
+    if (valid) hashes.push_back(requests::ReadHash(*first, second));
+  };
+  if (read.has_get()) add(read.get().key().partition(), read.get().key().sort());
+  if (read.has_query() && !read.query().has_index())
+    add(read.query().partition(), OnlySortKeyOf(read.query().sort()));
+  for (const api::TransactGetItem& item : read.transact_get().items()) {
+    if (item.table() == table) add(item.key().partition(), item.key().sort());
+  }
+  if (!valid || hashes.size() > requests::kBarrierKeysLimit) hashes.clear();
+  return hashes;
+}
+
 bool QueriesSortRange(const api::QueryRequest& query) {
   return !query.has_index() && OnlySortKeyOf(query.sort()).empty() &&
          (query.has_sort() || !query.start_after().sort().empty());
@@ -282,7 +306,7 @@ bool Core::PassBarriers(Op& op, Micros now) {
     if (has_own) pass = &*own->second;
     if (pass == nullptr) {
       const bool by_key = own != op.keyed.end() || InvitesKeys(barriers.failure);
-      if (!by_key || !AwaitKeyedBarrier(op, table)) AwaitBarrier(op, barriers);
+      if (!by_key || !AwaitKeyedBarrier(op, table)) AwaitBarrier(op, table, barriers);
       waits = true;
     } else if (!has_own && DaemonJudgesRead(op.request, table, routing_, *pass) &&
                AwaitKeyedBarrier(op, table)) {
@@ -298,10 +322,14 @@ bool Core::PassBarriers(Op& op, Micros now) {
   return !waits;
 }
 
-void Core::AwaitBarrier(Op& op, Barriers& barriers) {
+void Core::AwaitBarrier(Op& op, std::string_view table, Barriers& barriers) {
   op.state = Op::State::kBarrier;
   op.link = nullptr;
   SetWake(op, op.fresh_until);
+  if (!HashesOfRead(op.request, table).empty()) {
+    if (!barriers.by_key.sent.contains(op.id)) barriers.by_key.unsent.insert(op.id);
+    return SendBarriersSoon();
+  }
   barriers.waiting.insert(op.id);
   if (!barriers.in_flight.empty() && *barriers.in_flight.rbegin() > op.began) return;
   barriers.wanted = true;
@@ -319,10 +347,15 @@ void Core::SendBarriersSoon() {
       if (barriers.wanted && barriers.in_flight.size() < kBarriersInFlightLimit) {
         SendBarrier(table, barriers);
       }
+      const Barriers::ByKey& by_key = barriers.by_key;
+      while (!by_key.unsent.empty() && (by_key.in_flight < kBarriersInFlightLimit ||
+                                        by_key.unsent.size() >= requests::kBarrierReadsLimit)) {
+        SendBarrierWithReads(table, barriers);
+      }
       // A read that has passed looks here again at each try, also if Fastpath leads the table.
       const bool useful = barriers.demanded || barriers.passed != 0;
-      const bool kept =
-          !barriers.in_flight.empty() || (useful && barriers_.size() <= kFreshTablesLimit);
+      const bool kept = !barriers.in_flight.empty() || by_key.in_flight > 0 ||
+                        (useful && barriers_.size() <= kFreshTablesLimit);
       each = kept ? std::next(each) : barriers_.erase(each);
     }
   });
@@ -339,19 +372,63 @@ void Core::SendBarrier(const std::string& table, Barriers& barriers) {
   if (asker == nullptr) return barriers.waiting.clear();
   api::Request request;
   request.mutable_barrier()->set_table(table);
-  if (asker->request.has_caller()) *request.mutable_caller() = asker->request.caller();
-  const uint64_t serial = ++barriers_sent_;
-  barriers.in_flight.insert(serial);
-  Done done = [this, table, serial, vetted = asker->vetted](Answer&& answer) {
-    if (!stopped_) OnBarrier(table, serial, vetted, std::move(answer.reply));
+  barriers.in_flight.insert(barriers_sent_ + 1);
+  SendShared(std::move(request), *asker, {});
+}
+
+void Core::SendBarrierWithReads(const std::string& table, Barriers& barriers) {
+  api::Request request;
+  api::BarrierRequest& barrier = *request.mutable_barrier();
+  barrier.set_table(table);
+  const Op* asker = nullptr;
+  std::vector<OpId> named;
+  for (std::set<OpId>& unsent = barriers.by_key.unsent; !unsent.empty();
+       unsent.erase(unsent.begin())) {
+    const Op* op = Find(*unsent.begin());
+    if (op == nullptr) continue;
+    const std::vector<uint64_t> hashes = HashesOfRead(op->request, table);
+    if (static_cast<size_t>(barrier.reads_size()) + hashes.size() > requests::kBarrierReadsLimit)
+      break;
+    barrier.mutable_reads()->Add(hashes.begin(), hashes.end());
+    named.push_back(op->id);
+    if (asker == nullptr || op->vetted) asker = op;
+  }
+  if (asker == nullptr) return;
+  barriers.by_key.sent.insert(named.begin(), named.end());
+  ++barriers.by_key.in_flight;
+  SendShared(std::move(request), *asker, std::move(named));
+}
+
+void Core::SendShared(api::Request request, const Op& asker, std::vector<OpId> named) {
+  if (asker.request.has_caller()) *request.mutable_caller() = asker.request.caller();
+  Done done = [this, table = request.barrier().table(), serial = ++barriers_sent_,
+               vetted = asker.vetted, named = std::move(named)](Answer&& answer) mutable {
+    if (!stopped_) OnBarrier(table, serial, vetted, std::move(named), std::move(answer.reply));
   };
   Try(AddOwn(next_id_++, std::move(request), Target::Key(), kBarrierTimeout_us, std::move(done))
           .id);
 }
 
-void Core::OnBarrier(const std::string& table, uint64_t serial, bool vetted, api::Reply reply) {
-  Barriers& barriers = barriers_.at(table);
+std::vector<Core::OpId> Core::TakeServed(Barriers& barriers, uint64_t serial,
+                                         std::vector<OpId> named) {
+  if (!named.empty()) {
+    --barriers.by_key.in_flight;
+    std::erase_if(named, [&](OpId id) { return barriers.by_key.sent.erase(id) == 0; });
+    return named;
+  }
   barriers.in_flight.erase(serial);
+  std::vector<OpId> served;
+  std::erase_if(barriers.waiting, [&](OpId id) {
+    const Op* op = Find(id);
+    if (op != nullptr && op->began < serial) served.push_back(id);
+    return op == nullptr || op->began < serial;
+  });
+  return served;
+}
+
+void Core::OnBarrier(const std::string& table, uint64_t serial, bool vetted,
+                     std::vector<OpId> named, api::Reply reply) {
+  Barriers& barriers = barriers_.at(table);
   if (IsSilenceOfRelay(reply.code())) {
     reply = requests::NotFreshReply(table, api::NotFresh::NO_RELAY, reply.message());
   }
@@ -359,27 +436,36 @@ void Core::OnBarrier(const std::string& table, uint64_t serial, bool vetted, api
   const bool denied = code == api::ACCESS_DENIED || code == api::UNAUTHENTICATED;
   if (code != api::NOT_FRESH && !denied) barriers.demanded = reply.barrier().space() != 0;
   if (reply.not_fresh().takes_keys()) barriers.demanded = true;
-  if (code == api::OK && serial > barriers.passed) {
+  const api::BarrierResult pass = reply.barrier();
+  if (code == api::OK && !pass.only_reads() && !pass.only_keys() && serial > barriers.passed) {
     barriers.passed = serial;
-    barriers.result = reply.barrier();
+    barriers.result = pass;
   }
   const auto failure = code == api::OK ? nullptr : std::make_shared<api::Reply>(std::move(reply));
   barriers.failure = code == api::NOT_FRESH ? failure : nullptr;
-  std::vector<OpId> served;
-  std::erase_if(barriers.waiting, [&](OpId id) {
-    const Op* op = Find(id);
-    if (op != nullptr && op->began < serial) served.push_back(id);
-    return op == nullptr || op->began < serial;
-  });
-  if (barriers.wanted || !barriers.demanded) SendBarriersSoon();
+  const std::vector<OpId> served = TakeServed(barriers, serial, std::move(named));
+  if (barriers.wanted || !barriers.by_key.unsent.empty() || !barriers.demanded) SendBarriersSoon();
   for (const OpId id : served) {
     Op* op = Find(id);
     if (op == nullptr || op->state != Op::State::kBarrier) continue;
     if (InvitesKeys(failure) && AwaitKeyedBarrier(*op, table)) continue;
+    if (pass.only_reads() && !PassByKey(*op, table, pass)) continue;
     op->state = Op::State::kBackoff;
     const bool anothers_fault = denied && !vetted && op->vetted;
     if (failure == nullptr || anothers_fault || Excuse(*op, failure)) Try(id);
   }
+}
+
+bool Core::PassByKey(Op& op, const std::string& table, const api::BarrierResult& pass) {
+  const std::vector<uint64_t> hashes = HashesOfRead(op.request, table);
+  if (std::ranges::find_first_of(hashes, pass.open()) != hashes.end() ||
+      DaemonJudgesRange(op.request, pass)) {
+    return !AwaitKeyedBarrier(op, table);
+  }
+  api::BarrierResult& own = op.keyed[table].emplace();
+  own.set_space(pass.space());
+  *own.mutable_aside() = pass.aside();
+  return true;
 }
 
 bool Core::AwaitKeyedBarrier(Op& op, std::string_view table) {
@@ -390,6 +476,7 @@ bool Core::AwaitKeyedBarrier(Op& op, std::string_view table) {
                        shared->second.failure->not_fresh().reason() == api::NotFresh::COPY;
   const bool whole_table = requests::NamesTermsOfWholeTable(request.barrier());
   if (request.barrier().keys().empty() || (whole_table && copying)) return false;
+  request.mutable_barrier()->set_by_key(!copying && !HashesOfRead(op.request, table).empty());
   op.state = Op::State::kBarrier;
   op.link = nullptr;
   SetWake(op, op.fresh_until);
@@ -462,7 +549,10 @@ void Core::BarrierTimedOut(Op& op) {
     if (found == barriers_.end()) continue;
     const auto own = op.keyed.find(table);
     const bool awaits_own = own != op.keyed.end() && !own->second;
-    if (found->second.waiting.erase(op.id) == 0 && !awaits_own) continue;
+    Barriers::ByKey& by_key = found->second.by_key;
+    const size_t places =
+        found->second.waiting.erase(op.id) + by_key.unsent.erase(op.id) + by_key.sent.erase(op.id);
+    if (places == 0 && !awaits_own) continue;
     late = table;
     failure = found->second.failure;
   }

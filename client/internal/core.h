@@ -203,11 +203,18 @@ class Core {
   using OpId = uint64_t;
   // A table's barriers. Each has a serial: the number of barriers that the core had sent with it.
   struct Barriers {
+    // Reads by key have their own barriers, so that they never wait behind those of scans.
+    struct ByKey {
+      std::set<OpId> unsent;
+      std::set<OpId> sent;  // A barrier in flight names them.
+      size_t in_flight = 0;
+    };
     bool demanded = false;  // The servers have shown that the table's consistent reads need one.
-    std::set<OpId> waiting;
+    ByKey by_key;
+    std::set<OpId> waiting;  // For the whole table, as the next two.
     std::set<uint64_t> in_flight;
     bool wanted = false;  // A waiting read began after all of those.
-    uint64_t passed = 0;  // The highest serial that has ended well, and its answer.
+    uint64_t passed = 0;  // The highest serial that has passed the whole table, and its answer.
     api::BarrierResult result;
     std::shared_ptr<const api::Reply> failure;  // The last answer, if it was NOT_FRESH.
   };
@@ -280,12 +287,20 @@ class Core {
   std::string_view FreshTableOf(const Op& op) const;
   // False: the read waits for a barrier, or ends.
   bool PassBarriers(Op& op, Micros now);
-  void AwaitBarrier(Op& op, Barriers& barriers);
+  void AwaitBarrier(Op& op, std::string_view table, Barriers& barriers);
   void SendBarriersSoon();
   void SendBarrier(const std::string& table, Barriers& barriers);
-  void OnBarrier(const std::string& table, uint64_t serial, bool vetted, api::Reply reply);
-  // During a copy, or beside rows that are set aside, a read gets a barrier with its own keys or
-  // terms. False: the read has none that could help.
+  void SendBarrierWithReads(const std::string& table, Barriers& barriers);
+  // The reads `named` are those of the barrier's hashes. `asker` lends its caller.
+  void SendShared(api::Request request, const Op& asker, std::vector<OpId> named);
+  // Returns the reads that the answer to a shared barrier serves.
+  std::vector<OpId> TakeServed(Barriers& barriers, uint64_t serial, std::vector<OpId> named);
+  void OnBarrier(const std::string& table, uint64_t serial, bool vetted, std::vector<OpId> named,
+                 api::Reply reply);
+  // True: the read has passed. Otherwise it asks again, alone.
+  bool PassByKey(Op& op, const std::string& table, const api::BarrierResult& pass);
+  // During a copy, beside rows that are set aside, or if its key is open, a read gets a barrier
+  // with its own keys or terms. False: the read has none that could help.
   bool AwaitKeyedBarrier(Op& op, std::string_view table);
   void OnKeyedBarrier(OpId id, const std::string& table, api::Reply reply);
   bool Excuse(Op& op, std::shared_ptr<const api::Reply> failure);

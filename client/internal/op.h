@@ -78,7 +78,7 @@ struct Core::Op {
   bool vetted = false;     // A server has asked for a barrier, so the caller may make this read.
   // The read goes on without a barrier, and fails with this if the server asks for one.
   std::shared_ptr<const api::Reply> excuse;
-  // The answers to its barriers with keys, by table. Nothing: the barrier is under way.
+  // The passes that hold only for its keys, by table. Nothing: its own barrier is under way.
   std::map<std::string, std::optional<api::BarrierResult>, std::less<>> keyed;
 
   bool mutates() const { return traits.effect.writes; }

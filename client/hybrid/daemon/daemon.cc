@@ -334,14 +334,15 @@ absl::Status Daemon::Follow() {
   const bool fresh = std::ranges::any_of(config.mappings, &Mapping::fresh);
   std::optional<Fills> fills;
   if (fresh) fills.emplace(copying, mappings, projector_, records_, counters_, asked_);
-  JoinReader joins(postgres_, projector_, counters_,
+  const auto open = std::make_shared<StreamKeys>(std::bind_front(&WaitRoom::Recheck, &waiting_));
+  JoinReader joins(postgres_, projector_, counters_, open,
                    std::bind_front(&WaitRoom::LookedAhead, &waiting_));
   const BackgroundVerifier verifier(postgres_, config, *modes, *client_, records_, counters_);
   const Refills refills(postgres_, *client_, records_.pair(), mappings, projector_, generation);
   const Leftovers leftovers(mappings, projector_, records_, counters_, generation);
   const HeldWatch held(postgres_, config.mappings, counters_);
   Follower follower({postgres_, config.postgres.slot, config.postgres.publication, *start,
-                     holder_->token(), end_of_stream.token(), &waiting_, fresh},
+                     holder_->token(), end_of_stream.token(), &waiting_, fresh, open},
                     mappings, projector_, joins, records_, counters_);
   absl::Status status = follower.Run();
   set_back_ = follower.set_back();

@@ -103,7 +103,9 @@ absl::Status Follower::Run() {
   acknowledged_ = std::make_shared<Acknowledged>();
   acknowledged_->waiting = options_.waiting;
   acknowledged_->proved = history_.proved();
-  options_.waiting->Open(std::move(sender), std::bind_front(&JoinReader::Hurry, &joins_));
+  options_.waiting->Open(std::move(sender), std::bind_front(&JoinReader::Hurry, &joins_),
+                         {options_.serves_fresh_reads ? options_.open_keys : nullptr,
+                          std::bind_front(&JoinReader::Ask, &joins_)});
   mappings_.NoteEarlierSearches();
   HoldBackForAbsent();
   counters_.deletions.Rewind(mappings_.absent());
@@ -256,7 +258,20 @@ absl::Status Follower::Finish() {
   return absl::OkStatus();
 }
 
-Projector::Done Follower::Sent(const std::string& mapping, size_t bytes, int64_t since_us) {
+Projector::Done Follower::Sent(const std::string& mapping, size_t bytes, int64_t since_us,
+                               const client::Key* key) {
+  Projector::Done done = AddToBacklog(mapping, bytes, since_us);
+  if (!options_.serves_fresh_reads) return done;
+  const OpenKeys::Mark mark = options_.open_keys->Open(
+      mapping, begin_.commit, key == nullptr ? std::nullopt : std::optional(HashesOfItem(*key)));
+  return [open = options_.open_keys, mapping, mark,
+          done = std::move(done)](Projector::End end) mutable {
+    open->Close(mapping, mark);
+    done(end);
+  };
+}
+
+Projector::Done Follower::AddToBacklog(const std::string& mapping, size_t bytes, int64_t since_us) {
   std::lock_guard lock(acknowledged_->mutex);
   if (acknowledged_->progress.Sent(ticket_, mapping, bytes)) acknowledged_->TellWaiting(mapping);
   return [shared = acknowledged_, ticket = ticket_, mapping, bytes, &counters = counters_,
@@ -458,7 +473,7 @@ absl::Status Follower::ReadItems(const BindingPtr& binding, const RowChange& cha
   if (!seeks.ok()) return seeks.status();
   if (!relevance_.Matters(binding, change) || seeks->empty()) return absl::OkStatus();
   if (absl::Status status = WaitForRoom(binding->name()); !status.ok()) return status;
-  Projector::Done done = Sent(binding->name(), MemoryOf(*seeks));
+  Projector::Done done = AddToBacklog(binding->name(), MemoryOf(*seeks));
   joins_.Add({binding, *std::move(seeks), position_, begin_.transaction, std::move(done)});
   return absl::OkStatus();
 }
@@ -502,7 +517,8 @@ absl::Status Follower::Submit(std::vector<Change> changes) {
   }
   absl::InlinedVector<Projector::Done, 1> all;
   for (const Change& change : changes) {
-    all.push_back(Sent(change.row.source, MemoryOf(change), std::exchange(untimed_since_us_, 0)));
+    all.push_back(Sent(change.row.source, MemoryOf(change), std::exchange(untimed_since_us_, 0),
+                       &change.row.key));
   }
   projector_.Submit(std::move(changes), [all = std::move(all)](Projector::End end) mutable {
     for (Projector::Done& done : all) done(end);

@@ -28,6 +28,7 @@
 #include "client/hybrid/projector/projector.h"
 #include "client/hybrid/projector/relevance.h"
 #include "client/hybrid/projector/slot.h"
+#include "client/hybrid/projector/stream_keys.h"
 #include "client/hybrid/state/records.h"
 
 namespace fastpath::hybrid {
@@ -41,6 +42,7 @@ struct FollowerOptions {
   std::stop_token stop;         // A stop request ends Run soon.
   WaitRoom* waiting = nullptr;  // Learns how much of the stream is in Fastpath.
   bool serves_fresh_reads = false;
+  std::shared_ptr<StreamKeys> open_keys;  // The JoinReader has the same.
 };
 
 class Follower {
@@ -134,7 +136,10 @@ class Follower {
   void SaveLast();
   // Adds a change that takes `bytes` of memory to the mapping's backlog.
   // The time from `since_us` to the write counts as a delay of the pair. 0: it is not timed.
-  Projector::Done Sent(const std::string& mapping, size_t bytes, int64_t since_us = 0);
+  Projector::Done AddToBacklog(const std::string& mapping, size_t bytes, int64_t since_us = 0);
+  // The same, and opens the change's key. Without one, all fresh reads of the table wait for it.
+  Projector::Done Sent(const std::string& mapping, size_t bytes, int64_t since_us = 0,
+                       const client::Key* key = nullptr);
 
   const FollowerOptions options_;
   Mappings& mappings_;

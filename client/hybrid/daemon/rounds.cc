@@ -13,6 +13,7 @@
 #include "partition/requests/barrier_index.h"
 #include "partition/requests/barrier_range.h"
 #include "partition/requests/fresh.h"
+#include "partition/requests/read_hashes.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -36,6 +37,16 @@ constexpr char kMeetsRowSetAside[] =
     "the read might include a row that is set aside. `fastpath-pair set-aside` lists such rows";
 constexpr char kReadingLogEnd[] = "read the end of the log, for fresh reads";
 constexpr char kNoStream[] = "the daemon has no stream from PostgreSQL. See `fastpath-pair status`";
+
+// The result is empty if a key is invalid.
+std::vector<uint64_t> ReadHashesOfKeys(const std::vector<ReadReach>& keys) {
+  std::vector<uint64_t> hashes;
+  for (const ReadReach& key : keys) {
+    if (!key.partition) return {};
+    hashes.push_back(requests::ReadHash(*key.partition, key.sort));
+  }
+  return hashes;
+}
 
 }  // namespace
 
@@ -146,8 +157,12 @@ void Rounds::OnPoll(const std::string& table, const client::Result<api::RelayRes
   if (!entry.polling) return;
   Ask ask{*polled, Clock::now()};
   ask.barrier.clear_keyed();
+  ask.barrier.clear_with_reads();
   if (asked) entry.seen = ask.barrier;
-  if (asked && hopeless.empty()) AddAskLocked(table, ask);
+  if (asked && hopeless.empty()) {
+    if (!polled->all_by_key()) AddAskLocked(table, ask);
+    if (!polled->with_reads().empty()) AddAskLocked(table, AskWithReads(ask, *polled));
+  }
   const api::RelayResult seen = entry.seen;
   lock.unlock();
   if (!hopeless.empty()) Fail(table, ask, api::NotFresh::POSTGRES, hopeless);
@@ -156,11 +171,22 @@ void Rounds::OnPoll(const std::string& table, const client::Result<api::RelayRes
   for (const api::RelayResult::Keyed& keyed : polled->keyed()) Fill(table, ask, keyed);
 }
 
+Rounds::Ask Rounds::AskWithReads(Ask ask, const api::RelayResult& polled) {
+  ask.form = AskForm::kReads;
+  for (const api::RelayResult::Keyed& each : polled.with_reads()) {
+    ask.only.push_back(each.number());
+    ask.reads.insert(ask.reads.end(), each.request().reads().begin(), each.request().reads().end());
+  }
+  return ask;
+}
+
 void Rounds::Fill(const std::string& table, Ask ask, const api::RelayResult::Keyed& keyed) {
   ask.only = {keyed.number()};
   ask.keys = {ReachesOf(keyed.request())};
   if (requests::NamesRange(keyed.request())) ask.form = AskForm::kRange;
   if (requests::NamesTerms(keyed.request())) ask.form = AskForm::kIndex;
+  if (keyed.request().by_key() && ask.form != AskForm::kIndex)
+    ask.reads = ReadHashesOfKeys(ask.keys.front());
   // Nothing is filled, so it does not pass during a copy.
   if (requests::NamesTermsOfWholeTable(keyed.request())) {
     std::lock_guard lock(mutex_);
@@ -187,8 +213,9 @@ std::string Rounds::WhyHopeless() {
 
 // An answer also ends the barriers with lower numbers, and another epoch's have asked again.
 void Rounds::AddAskLocked(const std::string& table, const Ask& ask) {
+  const uint64_t alone = ask.reads.empty() || ask.form == AskForm::kReads ? 0 : ask.only.front();
   const auto [place, added] =
-      asks_.try_emplace({table, !ask.only.empty(), ask.form, ask.filled}, ask);
+      asks_.try_emplace({table, !ask.only.empty(), ask.form, ask.filled, alone}, ask);
   Ask& known = place->second;
   if (!added && ask.barrier.epoch() != known.barrier.epoch()) {
     if (ask.came > known.came) known = ask;
@@ -197,6 +224,7 @@ void Rounds::AddAskLocked(const std::string& table, const Ask& ask) {
     known.came = std::min(known.came, ask.came);
     known.only.insert(known.only.end(), ask.only.begin(), ask.only.end());
     known.keys.insert(known.keys.end(), ask.keys.begin(), ask.keys.end());
+    known.reads.insert(known.reads.end(), ask.reads.begin(), ask.reads.end());
   }
   asked_.notify_one();
 }
@@ -246,6 +274,8 @@ bool Rounds::Round(const Asks& asks) {
                           OnVerdict(table, mappings, timed, verdict);
                         }});
     barriers.back().filled = ask.filled;
+    barriers.back().reads = ask.reads;
+    barriers.back().reports = ask.form == AskForm::kReads;
   }
   lock.unlock();
   room_.Await(std::move(barriers), end->flushed);
@@ -331,11 +361,15 @@ void Rounds::OnVerdict(const std::string& table, const MappingNames& mappings, c
   const std::optional<std::vector<uint64_t>> aside = projector_.HashesSetAside(*mappings);
   if (ask.form == AskForm::kIndex && (!aside || !aside->empty()))
     return QueueIndexes(table, mappings, ask, verdict);
+  if (!aside && ask.form == AskForm::kReads)
+    return Fail(table, ask, api::NotFresh::SET_ASIDE, kMeetsRowSetAside);
   if (!aside || (ask.form == AskForm::kRange && !aside->empty()))
     return AnswerByKeys(table, mappings, ask, std::move(answer));
   // The relay then keeps the barriers with ranges for their own answers.
   answer.mutable_pass()->set_only_keys(!aside->empty() && ask.barrier.takes_keys());
   answer.mutable_pass()->mutable_aside()->Add(aside->begin(), aside->end());
+  answer.mutable_pass()->set_only_reads(verdict.only_keys && ask.form == AskForm::kReads);
+  answer.mutable_pass()->mutable_open()->Add(verdict.open.begin(), verdict.open.end());
   Answer(table, verdict.only_keys ? ask : Ask{ask.barrier, ask.came}, std::move(answer));
 }
 

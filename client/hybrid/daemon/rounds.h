@@ -1,7 +1,8 @@
 // The daemon's part of fresh reads (client/hybrid/DESIGN.md "Fresh reads"). It polls each table's
 // relay for barriers. One statement, a round, then reads the end of PostgreSQL's log for all
 // barriers that came before it began. Each is answered once its table has the commits up to there.
-// A barrier with keys also joins a later round, once its keys are filled.
+// A barrier with keys also joins a later round, once its keys are filled. A barrier with `reads`
+// or `by_key` needs only the commits of its own items.
 //
 // Threads: any; rounds and reads of indexes each have one of their own. Ownership: Stop comes
 // first, then the client ends, then this. The other references outlive it.
@@ -46,19 +47,22 @@ class Rounds {
  private:
   using Clock = std::chrono::steady_clock;
   using MappingNames = std::shared_ptr<const std::vector<std::string>>;
-  enum class AskForm : uint8_t { kPlain, kRange, kIndex };
+  enum class AskForm : uint8_t { kPlain, kRange, kIndex, kReads };
   // A table's barriers up to this number.
   struct Ask {
     api::RelayResult barrier;
     Clock::time_point came;
-    std::vector<uint64_t> only = {};    // Not empty: just these barriers, which have keys.
-    std::vector<uint64_t> filled = {};  // As in WaitRoom::Barrier.
-    std::vector<std::vector<ReadReach>> keys = {};  // For each of `only`.
+    std::vector<uint64_t> only = {};                // Not empty: just these barriers.
+    std::vector<uint64_t> filled = {};              // As in WaitRoom::Barrier.
+    std::vector<std::vector<ReadReach>> keys = {};  // For each of `only`, except with kReads.
     AskForm form = AskForm::kPlain;                 // Each of `only` has it.
     Clock::time_point round = {};                   // Its last round began then.
+    std::vector<uint64_t> reads = {};               // As in WaitRoom::Barrier.
   };
   // Asks can share an answer if they agree in the table, in having keys, in `form` and in `filled`.
-  using Asks = std::map<std::tuple<std::string, bool, AskForm, std::vector<uint64_t>>, Ask>;
+  // One that waits for its `reads` has its barrier's number, since it must wait for no others.
+  using Asks =
+      std::map<std::tuple<std::string, bool, AskForm, std::vector<uint64_t>, uint64_t>, Ask>;
   // A barrier that names a read of an index or a part of a scan, and has its commits.
   struct IndexAsk {
     std::string table;
@@ -81,6 +85,7 @@ class Rounds {
   void Run(const std::stop_token& stop);
   void Poll(const std::string& table, const api::RelayResult& seen);
   void OnPoll(const std::string& table, const client::Result<api::RelayResult>& polled);
+  static Ask AskWithReads(Ask ask, const api::RelayResult& polled);
   void Fill(const std::string& table, Ask ask, const api::RelayResult::Keyed& keyed);
   bool MayPollLocked() const;
   // Returns the reason if a round is unlikely to succeed in time, or "".

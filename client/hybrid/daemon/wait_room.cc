@@ -32,11 +32,12 @@ WaitRoom::~WaitRoom() {
   }
 }
 
-void WaitRoom::Open(Sender sender, Hurry hurry) {
+void WaitRoom::Open(Sender sender, Hurry hurry, Keys keys) {
   std::lock_guard outer(mutex_);
   ++streams_;
   sender_ = std::move(sender);
   hurry_ = std::move(hurry);
+  keys_ = std::move(keys);
   flushed_ = 0;
   look_aheads_ = {};
   std::lock_guard lock(limits_mutex_);
@@ -49,6 +50,7 @@ void WaitRoom::Close() {
   std::lock_guard lock(mutex_);
   open_ = false;
   hurry_ = nullptr;
+  keys_ = {};
   hurried_.clear();
 }
 
@@ -91,11 +93,14 @@ void WaitRoom::LookedAhead(const std::string& mapping, const LookAhead& search) 
 }
 
 const std::string* WaitRoom::FindLateLocked(std::span<const std::string> mappings, Lsn& position,
-                                            size_t& raises) {
+                                            size_t& raises, bool by_key) {
+  const auto named = [&](const std::string& mapping) {
+    return by_key && Covers(served_, position) && !keys_.open->AwaitsNames(mapping, position);
+  };
   while (true) {
     Lsn needed = position;
     for (const std::string& mapping : mappings) {
-      if (!HasServed(mapping, position)) return &mapping;
+      if (!HasServed(mapping, position) && !named(mapping)) return &mapping;
       needed = std::max(needed, look_aheads_.Raise(mapping, position, raises));
     }
     if (needed == position) return nullptr;

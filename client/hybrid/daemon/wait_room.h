@@ -36,6 +36,7 @@
 #include "client/hybrid/postgres/stream.h"
 #include "client/hybrid/projector/counters.h"
 #include "client/hybrid/projector/look_aheads.h"
+#include "client/hybrid/projector/stream_keys.h"
 #include "client/hybrid/wait/request.h"
 #include "client/hybrid/workers/worker.h"
 #include "client/monitoring/http_server.h"
@@ -57,9 +58,15 @@ class WaitRoom {
 
   // Runs under the room's lock, when a barrier waits for a higher position than all before it.
   using Hurry = std::function<void(const std::string& mapping, Lsn position)>;
+  struct Keys {
+    // It has every unwritten change before Reach passes it. Null: barriers wait for all changes.
+    std::shared_ptr<StreamKeys> open;
+    // Runs under the room's lock for each barrier by key, with the open keys that it has found.
+    std::function<void(const std::string& mapping, std::span<const uint64_t> hashes)> ask;
+  };
   // A new stream can belong to another history of PostgreSQL. So positions count only from Open to
   // Close.
-  void Open(Sender sender = {}, Hurry hurry = nullptr);
+  void Open(Sender sender = {}, Hurry hurry = nullptr, Keys keys = {});
   void Close();
   // Fastpath has everything that was committed up to `served`, except for mappings that are Behind.
   // Both are cheap while no request waits for them. Only one call at a time.
@@ -70,6 +77,8 @@ class WaitRoom {
   bool HasServed(const std::string& mapping, Lsn position);
   // Call it before the mapping counts the changes of this search as served.
   void LookedAhead(const std::string& mapping, const LookAhead& search);
+  // Judges the requests and barriers again soon.
+  void Recheck();
 
   // `why` completes "mapping orders ...", such as "is being copied". A barrier may pass if its
   // keys were filled for the OpenCopy with the number `copy`. Then `space` is as in Release.
@@ -110,7 +119,8 @@ class WaitRoom {
     uint32_t space = 0;                                 // With kPassed.
     api::NotFresh::Reason reason = api::NotFresh::LAG;  // These two with kFailed.
     std::string why = {};
-    bool only_keys = false;  // With kPassed: a mapping is held.
+    bool only_keys = false;  // With kPassed: other items than the barrier's may lack commits.
+    std::vector<uint64_t> open = {};  // With `only_keys`: these of its `reads` have not passed.
   };
   struct Barrier {
     uint64_t stream = 0;  // The serial of the stream whose server had this position.
@@ -121,6 +131,9 @@ class WaitRoom {
     absl::AnyInvocable<void(const Verdict&)> done;
     size_t raises = 0;                  // So often the room has raised `position`.
     std::vector<uint64_t> filled = {};  // The copies for which its keys were filled.
+    // Not empty: only the changes of these hashes (partition/requests/read_hashes.h) matter.
+    std::vector<uint64_t> reads = {};
+    bool reports = false;  // It does not wait for `reads` that are open.
   };
   // PostgreSQL had its log on disk up to `flushed`.
   void Await(std::vector<Barrier> barriers, Lsn flushed);
@@ -159,9 +172,12 @@ class WaitRoom {
   std::optional<HttpAnswer> JudgeLocked(Waiter& waiter, Clock::time_point now);
   std::optional<Verdict> JudgeLocked(Barrier& barrier, Clock::time_point now);
   // Returns a mapping whose items may lack a commit up to `position`, or null. It may raise the
-  // position, and counts that in `raises`.
+  // position, and counts that in `raises`. With `by_key`, changes need only be named.
   const std::string* FindLateLocked(std::span<const std::string> mappings, Lsn& position,
-                                    size_t& raises);
+                                    size_t& raises, bool by_key = false);
+  // Requires that FindLateLocked has found no mapping. Adds the open reads to the verdict, and
+  // returns a mapping that has some, or null.
+  const std::string* FindOpenLocked(const Barrier& barrier, Verdict& verdict);
   // Answers the barriers that can end, and returns the lowest position that the stream owes them.
   Lsn AnswerBarriersLocked(Clock::time_point now);
   void HurryLocked(const Barrier& barrier);
@@ -173,7 +189,6 @@ class WaitRoom {
   void MakeRoomLocked(const std::string& mapping);
   // How far the mapping is. Nothing: the stream is closed.
   std::optional<Lsn> Served(const std::string& mapping, Lsn wanted);
-  void Recheck();
 
   const Counters& counters_;
   const std::function<bool()> history_holds_;
@@ -191,6 +206,7 @@ class WaitRoom {
   LookAheads look_aheads_;  // Those of this stream.
   std::atomic<Lsn> flushed_{0};
   Hurry hurry_;
+  Keys keys_;
   std::map<std::string, Lsn> hurried_;  // The last position of each mapping that `hurry_` got.
   HoldUps hold_ups_;
   std::map<std::string, uint32_t> spaces_;  // By mapping, from Release.

@@ -23,7 +23,7 @@ WaitRoom::OpenStream WaitRoom::stream() {
 }
 
 void WaitRoom::HurryLocked(const Barrier& barrier) {
-  if (!hurry_) return;
+  if (!hurry_ || !barrier.reads.empty()) return;
   for (const std::string& mapping : *barrier.mappings) {
     Lsn& hurried = hurried_[mapping];
     if (barrier.position <= hurried) continue;
@@ -85,17 +85,31 @@ Lsn WaitRoom::AnswerBarriersLocked(Clock::time_point now) {
   return first;
 }
 
+const std::string* WaitRoom::FindOpenLocked(const Barrier& barrier, Verdict& verdict) {
+  const std::string* late = nullptr;
+  for (const std::string& mapping : *barrier.mappings) {
+    if (HasServed(mapping, barrier.position)) continue;
+    verdict.only_keys = true;
+    const std::vector<uint64_t> open = keys_.open->Awaits(mapping, barrier.reads, barrier.position);
+    if (open.empty()) continue;
+    keys_.ask(mapping, open);
+    verdict.open.insert(verdict.open.end(), open.begin(), open.end());
+    late = &mapping;
+  }
+  return late;
+}
+
 // The lock keeps the holds still. A mapping is held before the stream passes the rows that it
 // lacks.
 std::optional<WaitRoom::Verdict> WaitRoom::JudgeLocked(Barrier& barrier, Clock::time_point now) {
   if (barrier.stream != streams_ || !open_) return Verdict{.kind = Verdict::Kind::kStreamEnded};
   const bool overdue = now >= barrier.came + kBarrierPatience;
-  bool only_keys = false;
+  Verdict pass{.space = spaces_[barrier.mappings->front()]};
   for (const std::string& mapping : *barrier.mappings) {
     const auto held = hold_ups_.find(mapping);
     if (held == hold_ups_.end()) continue;
     const HoldUp& hold_up = held->second;
-    only_keys = true;
+    pass.only_keys = true;
     if (std::ranges::count(barrier.filled, hold_up.copy) > 0) continue;
     // A hold that has lasted is unlikely to end in time, and the reader has a way around it.
     if (!overdue && !hold_up.refuse && now < hold_up.since + kBarrierPatience) return std::nullopt;
@@ -105,14 +119,20 @@ std::optional<WaitRoom::Verdict> WaitRoom::JudgeLocked(Barrier& barrier, Clock::
   const auto unless_in_time = [&](api::NotFresh::Reason reason, auto... words) {
     return overdue ? std::optional(FailedBarrier(reason, absl::StrCat(words...))) : std::nullopt;
   };
-  const uint32_t space = spaces_[barrier.mappings->front()];
-  if (const std::string* const late =
-          FindLateLocked(*barrier.mappings, barrier.position, barrier.raises)) {
+  if (pass.only_keys || keys_.open == nullptr) barrier.reads.clear();
+  const bool by_key = !barrier.reads.empty();
+  for (const std::string& mapping : *barrier.mappings) {
+    if (by_key) keys_.ask(mapping, {});
+  }
+  const std::string* late =
+      FindLateLocked(*barrier.mappings, barrier.position, barrier.raises, by_key);
+  if (late == nullptr && by_key) late = FindOpenLocked(barrier, pass);
+  if (late != nullptr && (pass.open.empty() || !barrier.reports)) {
     return unless_in_time(api::NotFresh::LAG, "mapping ", late->c_str(),
                           " is behind PostgreSQL. See `fastpath-pair status`");
   }
   for (const std::string& mapping : *barrier.mappings) {
-    if (space == 0 || spaces_[mapping] != space) {
+    if (pass.space == 0 || spaces_[mapping] != pass.space) {
       return unless_in_time(api::NotFresh::COPY, "mapping ", mapping.c_str(),
                             " has not filled this table yet");
     }
@@ -124,7 +144,7 @@ std::optional<WaitRoom::Verdict> WaitRoom::JudgeLocked(Barrier& barrier, Clock::
     return unless_in_time(api::NotFresh::LAG,
                           "Fastpath does not confirm that it still has the rows");
   }
-  return Verdict{.space = space, .only_keys = only_keys};
+  return pass;
 }
 
 }  // namespace fastpath::hybrid

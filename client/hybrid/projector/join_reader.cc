@@ -3,38 +3,31 @@
 #include <spdlog/spdlog.h>
 
 #include <algorithm>
-#include <atomic>
+#include <iterator>
 #include <memory>
 #include <utility>
 
-#include "absl/strings/str_cat.h"
-#include "client/hybrid/join/sql.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/postgres/times.h"
 #include "client/hybrid/projector/gathering.h"
-#include "client/hybrid/projector/notes.h"
-#include "client/hybrid/projector/query_rows.h"
+#include "client/hybrid/projector/join_work.h"
 #include "client/hybrid/projector/reread.h"
 #include "client/hybrid/workers/stop.h"
-#include "partition/model/key.h"
 #include "partition/protocol/backoff.h"
 
 namespace fastpath::hybrid {
 namespace {
 
 constexpr size_t kQueryThreads = 5;
-constexpr size_t kTogether = 1000;    // Changes that are read together.
-constexpr size_t kLinksAtOnce = 200;  // In one statement.
-constexpr size_t kKeysAtOnce = 500;
+// Searches and urgent keys wait for the present turn, so it reads fewer keys beside readers.
+constexpr size_t kKeysBesideReaders = 64;
+constexpr std::chrono::seconds kReadersStay{1};
 // The stream brings a commit a moment before queries see it; long before, if PostgreSQL waits for a
 // synchronous standby.
 constexpr Backoff<std::chrono::milliseconds> kUnseenPauses{std::chrono::milliseconds(1),
                                                            std::chrono::milliseconds(50)};
 // Without an index PostgreSQL may need long to find the rows that a change belongs to.
 constexpr std::chrono::minutes kQueryLimit{10};
-// One locked table may be in every query, so the first try hardly waits.
-constexpr int kQuickLockLimitMs = 5;
-constexpr int kSlowLockLimitMs = 200;
 constexpr std::chrono::milliseconds kQuickBatch{100};
 constexpr std::chrono::seconds kLogQueryErrorsEvery{10};
 
@@ -42,13 +35,6 @@ PostgresOptions Options(PostgresOptions options, const std::stop_token& stop) {
   options.stop_token = stop;
   options.statement_limit = kQueryLimit;
   return options;
-}
-
-std::string JoinKeyText(const client::Key& key) {
-  std::string text;
-  model::AppendKeyPart(text, key.partition);
-  if (key.sort) model::AppendKeyPart(text, *key.sort);
-  return text;
 }
 
 // Whether the table's links have the very texts of the root's key, so that its items need no
@@ -68,96 +54,221 @@ bool NamesItsRoot(const JoinPlan& plan, size_t index) {
          });
 }
 
-size_t DepthOf(const JoinPlan& plan) {
-  std::vector<size_t> depths(plan.tables.size());
-  for (size_t i = 1; i < depths.size(); ++i) depths[i] = depths[plan.tables[i].parent] + 1;
-  return *std::max_element(depths.begin(), depths.end());
-}
-
 }  // namespace
 
-// Calls the Done functions of some changes after the last of their items has been written.
-class JoinReader::Ending : public std::enable_shared_from_this<JoinReader::Ending> {
- public:
-  void Add(Projector::Done done) { done_.push_back(std::move(done)); }
-  Projector::Done Sent() {
-    ++left_;
-    return [self = shared_from_this()](Projector::End) { self->End(); };
-  }
-  // Call it once for each Sent(), and once after the last one.
-  void End() {
-    if (--left_ > 0) return;
-    for (Projector::Done& done : done_) done(Projector::End::kDone);
-  }
-
- private:
-  std::atomic<uint64_t> left_{1};
-  std::vector<Projector::Done> done_;
-};
-
-// Changes of one query that are read together.
-struct JoinReader::Batch {
-  Session& session;
-  Changes::Turn& turn;
-  BindingPtr binding;
-  std::set<std::pair<size_t, Texts>> seeks;
-  Position position;  // Of the last one.
-  std::shared_ptr<Ending> ending = std::make_shared<Ending>();
-  std::chrono::steady_clock::time_point begun = std::chrono::steady_clock::now();
-
-  const JoinPlan& plan() const { return *binding->plan; }
-};
-
 JoinReader::JoinReader(const PostgresOptions& postgres, Projector& projector, Counters& counters,
-                       LookedAhead looked_ahead)
+                       std::shared_ptr<StreamKeys> open, LookedAhead looked_ahead)
     : options_(Options(postgres, stop_.get_token())),
       projector_(projector),
       counters_(counters),
+      open_(std::move(open)),
       looked_ahead_(std::move(looked_ahead)),
-      turns_({kQueryThreads, kTogether}, stop_, std::bind_front(&JoinReader::Serve, this)) {}
+      turns_({kQueryThreads, /*jobs=*/1}, stop_, std::bind_front(&JoinReader::Serve, this)) {}
+
+JoinReader::~JoinReader() = default;
 
 // ------------------------------------------------------------------ what is added
 
+JoinReader::Work& JoinReader::WorkLocked(const std::string& mapping) {
+  std::unique_ptr<Work>& work = work_[mapping];
+  if (work == nullptr) work = std::make_unique<Work>();
+  return *work;
+}
+
+void JoinReader::WakeLocked(const std::string& mapping, Work& work) {
+  if (!work.added.empty()) work.urgent_before = work.added.back().position.commit + 1;
+  if (work.has_job) turns_.Hurry(mapping, [](std::monostate) { return true; });
+}
+
 void JoinReader::Add(Change change) {
-  const std::string mapping = change.binding->name();
-  turns_.Add(mapping, std::move(change));
+  const Binding& binding = *change.binding;
+  const std::string& mapping = binding.name();
+  const Lsn commit = change.position.commit;
+  const auto ending = std::make_shared<Ending>();
+  ending->Add(std::move(change.done));
+  Work::Added added{change.binding, change.position, change.transaction, {}};
+  bool searches = false;
+  for (Seek& seek : change.seeks) {
+    // A search would make fresh reads wait for another turn.
+    if (binding.mapping.mapping().fresh && NamesItsRoot(*binding.plan, seek.table)) seek.table = 0;
+    searches |= seek.table != 0;
+    const auto hashes = seek.table == 0 ? HashesOfRoot(binding, seek.texts) : std::nullopt;
+    Cause cause{ending->Sent(), open_->Open(mapping, commit, hashes), commit};
+    added.seeks.push_back({std::move(seek), hashes, std::move(cause)});
+  }
+  ending->End();
+  std::unique_lock lock(mutex_);
+  Work& work = WorkLocked(mapping);
+  if (commit < work.dropped) {
+    lock.unlock();
+    std::vector<Cause> causes;
+    for (Sought& sought : added.seeks) causes.push_back(std::move(sought.cause));
+    return End(*open_, mapping, std::move(causes));
+  }
+  work.added.push_back(std::move(added));
+  if (!std::exchange(work.has_job, true)) turns_.Add(mapping, {});
+  if (commit < work.wishes.all_before ||
+      (searches && Clock::now() < work.wishes.asked + kReadersStay)) {
+    WakeLocked(mapping, work);
+  }
 }
 
 void JoinReader::Hurry(const std::string& mapping, Lsn before) {
-  turns_.Hurry(mapping, [before](const Change& change) { return change.position.commit < before; });
+  std::lock_guard lock(mutex_);
+  Work& work = WorkLocked(mapping);
+  work.wishes.all_before = before;
+  WakeLocked(mapping, work);
+}
+
+void JoinReader::Ask(const std::string& mapping, std::span<const uint64_t> hashes) {
+  const auto now = Clock::now();
+  std::lock_guard lock(mutex_);
+  Work& work = WorkLocked(mapping);
+  const bool first = now >= std::exchange(work.wishes.asked, now) + kReadersStay;
+  if (!work.has_job || (hashes.empty() && !first)) return;
+  work.wishes.hashes.insert(hashes.begin(), hashes.end());
+  if (!hashes.empty()) work.wishes.awaited = now;
+  WakeLocked(mapping, work);
 }
 
 void JoinReader::Drop(const std::string& mapping, Lsn before) {
-  {
-    std::lock_guard lock(mutex_);
-    if (before <= dropped_[mapping]) return;
-    dropped_[mapping] = before;
+  std::vector<Cause> causes;
+  std::unique_lock lock(mutex_);
+  Work& work = WorkLocked(mapping);
+  work.dropped = std::max(work.dropped, before);
+  for (; !work.added.empty() && work.added[0].position.commit < before; work.added.pop_front()) {
+    for (Sought& sought : work.added[0].seeks) causes.push_back(std::move(sought.cause));
   }
-  const auto earlier = [&](const Change& change) { return change.position.commit < before; };
-  for (Change& change : turns_.Remove(mapping, earlier)) change.done(Projector::End::kDone);
+  lock.unlock();
+  End(*open_, mapping, std::move(causes));
 }
 
-bool JoinReader::IsDropped(const std::string& mapping, const Position& position) {
-  std::lock_guard lock(mutex_);
-  return position.commit < dropped_[mapping];
+void JoinReader::End(StreamKeys& open, const std::string& mapping, std::vector<Cause> causes) {
+  for (const Cause& cause : causes) open.Close(mapping, cause.mark);
+  for (Cause& cause : causes) cause.done(Projector::End::kDone);
 }
 
-// ----------------------------------------------------------------------- reading
+// ------------------------------------------------------------------------- turns
 
 void JoinReader::Session::Rest() {
   rows.give_way.reset();
   keys.give_way.reset();
 }
 
-void JoinReader::Serve(Session& session, Changes::Turn& turn) {
-  auto kept = turn.jobs.begin();
-  for (; kept != turn.jobs.end() && IsDropped(turn.mapping, kept->position); ++kept) {
-    kept->done(Projector::End::kDone);
-  }
-  turn.jobs.erase(turn.jobs.begin(), kept);
-  const absl::Status status = turn.jobs.empty() ? absl::OkStatus() : ReadVisible(session, turn);
+void JoinReader::Serve(Session& session, Jobs::Turn& turn) {
+  std::unique_lock lock(mutex_);
+  const Batch batch{session, turn, WorkLocked(turn.mapping)};
+  turns_.Hurry(turn.mapping, nullptr);
+  lock.unlock();
+  RemoveDropped(batch);
+  const absl::Status status = Advance(batch);
   turn.failed = !status.ok();
-  if (status.ok() || stop_.stop_requested()) return;
+  if (turn.failed && !stop_.stop_requested()) OnFailure(batch, status);
+  CountQueue(batch.work);
+  PlanNextTurn(batch);
+}
+
+void JoinReader::RemoveDropped(const Batch& batch) {
+  Work& work = batch.work;
+  std::unique_lock lock(mutex_);
+  if (std::exchange(work.removed, work.dropped) == work.dropped) return;
+  lock.unlock();
+  const auto dropped = [&](const Cause& cause) { return cause.latest < work.removed; };
+  std::vector<Cause> causes = work.keys.RemoveCauses(dropped);
+  for (; !work.searches.empty() && dropped(work.searches[0].cause); work.searches.pop_front())
+    causes.push_back(std::move(work.searches[0].cause));
+  End(*open_, batch.turn.mapping, std::move(causes));
+}
+
+absl::Status JoinReader::Advance(const Batch& batch) {
+  absl::Status status = TakeVisible(batch);
+  if (!status.ok() || batch.work.drained()) return status;
+  status = Connect(batch.session.rows, batch.turn);
+  if (status.ok() && !batch.work.searches.empty()) status = Search(batch);
+  return status.ok() ? ReadWanted(batch) : status;
+}
+
+// A change with another plan waits until the work for the present plan has ended.
+absl::Status JoinReader::TakeVisible(const Batch& batch) {
+  Work& work = batch.work;
+  const auto pause = std::exchange(work.unseen_pause, {});
+  std::unique_lock lock(mutex_);
+  if (work.added.empty()) return absl::OkStatus();
+  const auto plan = (work.drained() ? work.added[0].binding : work.binding)->plan;
+  if (work.added[0].binding->plan != plan) {
+    work.gather_until = {};
+    return absl::OkStatus();
+  }
+  lock.unlock();
+  if (absl::Status status = Connect(batch.session.rows, batch.turn); !status.ok()) return status;
+  const absl::StatusOr<Rows> snapshot = batch.session.rows.postgres->Query(
+      "SELECT pg_catalog.pg_current_snapshot()", "see what has been committed");
+  if (!snapshot.ok()) return snapshot.status();
+  std::vector<Work::Added> seen;
+  lock.lock();
+  for (; !work.added.empty() && work.added[0].binding->plan == plan; work.added.pop_front()) {
+    if (seen.empty() || seen.back().transaction != work.added[0].transaction) {
+      if (!Sees(snapshot->text(0, 0), work.added[0].transaction)) break;
+      ++work.transactions;
+    }
+    seen.push_back(std::move(work.added[0]));
+  }
+  lock.unlock();
+  if (seen.empty()) work.unseen_pause = kUnseenPauses.After(pause);
+  batch.session.prepared.NoteChanges(seen.size());
+  for (Work::Added& change : seen) {
+    work.binding = std::move(change.binding);
+    work.position = change.position;
+    for (Sought& each : change.seeks)
+      each.seek.table == 0 ? work.Queue(std::move(each)) : work.searches.push_back(std::move(each));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status JoinReader::ReadWanted(const Batch& batch) {
+  Work& work = batch.work;
+  std::unique_lock lock(mutex_);
+  const Work::Wishes wishes = work.wishes;
+  work.wishes.hashes.clear();
+  lock.unlock();
+  for (const uint64_t hash : wishes.hashes) work.keys.Ask(hash);
+  const auto now = Clock::now();
+  const bool due = now >= work.gather_until || work.oldest < wishes.all_before;
+  const size_t limit = now < wishes.asked + kReadersStay ? kKeysBesideReaders : kKeysAtOnce;
+  const bool all = due && work.keys.size() <= limit;
+  // Otherwise the next urgent write would wait behind thousands.
+  if (work.keys.size() > kKeysAtOnce && now < wishes.awaited + kReadersStay)
+    projector_.KeepQueueShort(batch.turn.mapping);
+  absl::Status status;
+  if (work.keys.has_urgent() && !all)
+    status = ReadKeys(batch.Another(), work.keys.Urgent(kKeysAtOnce));
+  if (status.ok() && due && !work.keys.empty())
+    status = ReadKeys(batch.Another(), work.keys.Oldest(limit));
+  if (due) work.gather_until = {};
+  if (!due || !work.drained()) return status;
+  work.oldest = UINT64_MAX;
+  work.gather_until = batch.begun + GatherTime(std::exchange(work.transactions, 0));
+  return status;
+}
+
+void JoinReader::PlanNextTurn(const Batch& batch) {
+  Work& work = batch.work;
+  Jobs::Turn& turn = batch.turn;
+  const Clock::time_point look_again = batch.begun + work.unseen_pause;
+  if (work.drained()) turn.due = look_again;
+  if (work.searches.empty() && !work.keys.has_urgent()) turn.gather_until = work.gather_until;
+  std::lock_guard lock(mutex_);
+  if (!work.added.empty() && work.added[0].position.commit < work.urgent_before)
+    turn.gather_until = std::min(turn.gather_until, look_again);
+  work.has_job = !work.added.empty() || !work.drained();
+  if (work.has_job) return;
+  turn.jobs.clear();
+  work.wishes.hashes.clear();
+}
+
+void JoinReader::OnFailure(const Batch& batch, const absl::Status& status) {
+  Session& session = batch.session;
+  const Jobs::Turn& turn = batch.turn;
   session.keys.postgres.reset();  // It may be in the middle of a result.
   session.keys.give_way.reset();
   if (absl::IsAborted(status)) return;
@@ -168,235 +279,20 @@ void JoinReader::Serve(Session& session, Changes::Turn& turn) {
   if (!turn.slow) return;  // A short lock is not worth a word.
   counters_.notices.Fail(turn.mapping, Words(status));
   std::lock_guard lock(mutex_);
-  const auto now = std::chrono::steady_clock::now();
+  const auto now = Clock::now();
   if (now - logged_ < kLogQueryErrorsEvery) return;
   logged_ = now;
   spdlog::warn("query_waits mapping={} reason={}", turn.mapping, InQuotes(Words(status)));
 }
 
-// A new connection may lead to another primary than the stream's. Then the query is copied again.
-absl::Status JoinReader::Connect(Connection& connection, const Changes::Turn& turn) const {
-  if (!connection.postgres) {
-    connection.give_way.reset();
-    connection.lock_limit_ms = 0;
-    absl::StatusOr<Postgres> made = Postgres::Connect(options_);
-    if (!made.ok()) return made.status();
-    connection.postgres = *std::move(made);
-  }
-  if (!connection.give_way) connection.give_way.emplace(options_, *connection.postgres);
-  const int limit_ms = turn.slow ? kSlowLockLimitMs : kQuickLockLimitMs;
-  if (connection.lock_limit_ms == limit_ms) return absl::OkStatus();
-  const absl::StatusOr<Rows> set = connection.postgres->Query(
-      absl::StrCat("SET lock_timeout = ", limit_ms), "prepare a connection");
-  if (set.ok()) connection.lock_limit_ms = limit_ms;
-  return set.status();
-}
-
-absl::Status JoinReader::ReadVisible(Session& session, Changes::Turn& turn) {
-  if (absl::Status status = Connect(session.rows, turn); !status.ok()) return status;
-  const absl::StatusOr<Rows> snapshot = session.rows.postgres->Query(
-      "SELECT pg_catalog.pg_current_snapshot()", "see what has been committed");
-  if (!snapshot.ok()) return snapshot.status();
-  Batch batch{session, turn, turn.jobs.front().binding};
-  size_t count = 0;
-  std::set<uint32_t> transactions;
-  for (const Change& change : turn.jobs) {
-    if (change.binding->plan != batch.binding->plan) break;
-    if (!Sees(snapshot->text(0, 0), change.transaction)) break;
-    batch.binding = change.binding;
-    batch.position = change.position;
-    for (const Seek& seek : change.seeks) {
-      // A search would make fresh reads wait for another turn.
-      const bool direct =
-          change.binding->mapping.mapping().fresh && NamesItsRoot(batch.plan(), seek.table);
-      batch.seeks.emplace(direct ? 0 : seek.table, seek.texts);
-    }
-    transactions.insert(change.transaction);
-    ++count;
-  }
-  if (count == 0) {
-    std::chrono::milliseconds& pause = turn.jobs.front().unseen_pause;
-    pause = kUnseenPauses.After(pause);
-    turn.due = batch.begun + pause;
-    return absl::OkStatus();
-  }
-  session.prepared.NoteChanges(count);
-  if (absl::Status status = Read(batch); !status.ok()) return status;
-  if (absl::Status status = TellLookAhead(batch); !status.ok()) return status;
-  for (size_t i = 0; i < count; ++i) batch.ending->Add(std::move(turn.jobs[i].done));
-  turn.jobs.erase(turn.jobs.begin(), turn.jobs.begin() + static_cast<ptrdiff_t>(count));
-  batch.ending->End();
-  if (count < kTogether) turn.gather_until = batch.begun + GatherTime(transactions.size());
-  return absl::OkStatus();
-}
-
-absl::Status JoinReader::TellLookAhead(const Batch& batch) {
-  const bool searched = !batch.seeks.empty() && batch.seeks.rbegin()->first != 0;
-  if (!searched) return absl::OkStatus();
-  const absl::StatusOr<Rows> rows = batch.session.rows.postgres->Query(
-      "SELECT pg_catalog.pg_current_wal_insert_lsn()", "read the end of the log");
-  if (!rows.ok()) return rows.status();
-  const absl::StatusOr<Lsn> end = ParseLsn(rows->text(0, 0));
-  if (!end.ok()) return end.status();
-  const auto& tables = batch.plan().tables;
-  const bool inner = std::ranges::any_of(tables, [&](const JoinPlan::Table& table) {
-    const auto seek = batch.seeks.lower_bound({table.parent, {}});
-    return table.parent != 0 && seek != batch.seeks.end() && seek->first == table.parent;
-  });
-  looked_ahead_(batch.turn.mapping,
-                {batch.turn.jobs.front().position.commit, *end, inner, DepthOf(batch.plan())});
-  return absl::OkStatus();
-}
-
 absl::Status JoinReader::GoOnForLong(const Batch& batch) {
   if (stop_.stop_requested()) return StoppedError();
-  const bool quick = std::chrono::steady_clock::now() - batch.begun < kQuickBatch;
-  const bool goes_on =
-      !IsDropped(batch.turn.mapping, batch.position) && (quick || turns_.MayTakeLong(batch.turn));
+  std::unique_lock lock(mutex_);
+  const bool dropped = batch.work.removed != batch.work.dropped;
+  lock.unlock();
+  const bool quick = Clock::now() - batch.begun < kQuickBatch;
+  const bool goes_on = !dropped && (quick || turns_.MayTakeLong(batch.turn));
   return goes_on ? absl::OkStatus() : absl::AbortedError("the query's turn has ended");
-}
-
-absl::Status JoinReader::Read(const Batch& batch) {
-  std::set<Texts> keys;
-  std::vector<Texts> links;
-  for (auto seek = batch.seeks.begin(); seek != batch.seeks.end();) {
-    const auto& [table, texts] = *seek++;
-    if (table == 0) {
-      if (absl::Status status = AddKey(batch, texts, keys); !status.ok()) return status;
-      continue;
-    }
-    links.push_back(texts);
-    const bool last = seek == batch.seeks.end() || seek->first != table;
-    if (!last && links.size() < kLinksAtOnce) continue;
-    absl::Status status = FindKeys(batch, table, std::exchange(links, {}), keys);
-    if (!status.ok()) return status;
-  }
-  return keys.empty() ? absl::OkStatus() : ReadRows(batch, {keys.begin(), keys.end()});
-}
-
-absl::Status JoinReader::AddKey(const Batch& batch, Texts key, std::set<Texts>& keys) {
-  keys.insert(std::move(key));
-  if (keys.size() < kKeysAtOnce) return absl::OkStatus();
-  const std::vector<Texts> full(keys.begin(), keys.end());
-  keys.clear();
-  if (absl::Status status = GoOnForLong(batch); !status.ok()) return status;
-  return ReadRows(batch, full);
-}
-
-absl::Status JoinReader::FindKeys(const Batch& batch, size_t table, const std::vector<Texts>& links,
-                                  std::set<Texts>& keys) {
-  const JoinPlan& plan = batch.plan();
-  const auto few =
-      batch.session.prepared.FewRoots(plan, table, links, *batch.session.rows.postgres);
-  if (!few.ok()) return few.status();
-  if (*few) {
-    for (const Texts& key : **few) {
-      if (absl::Status status = AddKey(batch, key, keys); !status.ok()) return status;
-    }
-    return absl::OkStatus();
-  }
-  Connection& connection = batch.session.keys;
-  absl::Status status = Connect(connection, batch.turn);
-  if (!status.ok()) return status;
-  status = connection.postgres->BeginRows(
-      InZone(plan.result.time_zone) + SqlOfRoots(plan, table, links),
-      absl::StrCat("find rows of ", SqlTable(plan.result), " that join changed rows of ",
-                   SqlTable(plan.tables[table].relation)));
-  while (status.ok()) {
-    const absl::StatusOr<std::optional<Rows>> row = connection.postgres->NextRow();
-    if (!row.ok()) return row.status();
-    if (!*row) return absl::OkStatus();
-    status = AddKey(batch, KeyTexts(**row, 0), keys);
-  }
-  return status;
-}
-
-absl::Status JoinReader::ReadRows(const Batch& batch, const std::vector<Texts>& keys) {
-  const auto take = [&](const std::vector<Texts>& some, const Rows& rows) {
-    return Write(batch, some, rows);
-  };
-  const auto fail = [&](const Texts& key, const absl::Status& why) {
-    return SetAside(batch, DeletionOf(batch.plan(), key), Words(why));
-  };
-  return batch.session.prepared.Read({batch.plan(), batch.binding->name(), take, fail},
-                                     *batch.session.rows.postgres, keys);
-}
-
-// ----------------------------------------------------------------------- writing
-
-absl::Status JoinReader::Write(const Batch& batch, const std::vector<Texts>& keys,
-                               const Rows& rows) {
-  // Begins with a deletion for each key. Rows then replace the deletion of their item, also if the
-  // row's key has another text for the same value.
-  Items items;
-  for (const Texts& key : keys) {
-    absl::Status status = AddItem(batch, DeletionOf(batch.plan(), key), items);
-    if (!status.ok()) return status;
-  }
-  for (int i = 0; i < rows.size(); ++i) {
-    ++counters_.reread;
-    RowChange row;
-    row.relation = batch.plan().result.id;
-    row.now = RowOf(rows, i);
-    if (absl::Status status = AddItem(batch, row, items); !status.ok()) return status;
-  }
-  for (auto& [key, item] : items) {
-    if (absl::Status status = WaitForProjector(batch); !status.ok()) return status;
-    std::vector<hybrid::Change> change;
-    change.push_back(std::move(item));
-    projector_.Submit(std::move(change), batch.ending->Sent());
-  }
-  return absl::OkStatus();
-}
-
-absl::Status JoinReader::AddItem(const Batch& batch, const RowChange& row, Items& items) {
-  const BoundMapping& mapping = batch.binding->mapping;
-  std::vector<std::string> names = mapping.RowNames(row);
-  absl::StatusOr<std::vector<client::Projection>> made = mapping.Projections(row, batch.position);
-  std::string fault =
-      absl::IsInvalidArgument(made.status()) ? std::string(made.status().message()) : "";
-  if (!made.ok() && fault.empty()) return made.status();
-  if (made.ok() && made->empty()) {  // No item could ever have this key.
-    if (absl::Status status = WaitForProjector(batch); !status.ok()) return status;
-    projector_.Forget(batch.binding->name(), names, batch.position, batch.ending->Sent());
-    return absl::OkStatus();
-  }
-  if (fault.empty()) {
-    client::Projection& item = made->front();
-    std::string key = JoinKeyText(item.key);
-    const auto place = items.find(key);
-    if (place == items.end() || place->second.row.gone) {
-      hybrid::Change change{.row = std::move(item), .names = std::move(names), .in_turn = true};
-      items.insert_or_assign(std::move(key), std::move(change));
-      return absl::OkStatus();
-    }
-    fault = absl::StrCat("the query gives several rows for ", names.front(),
-                         ", but an item is one: aggregate them, and GROUP BY the key");
-  }
-  // The item stays as it is.
-  RowChange gone;
-  gone.kind = RowChange::Kind::kDelete;
-  gone.relation = row.relation;
-  gone.old = row.now;
-  made = mapping.Departures(gone, batch.position);
-  if (made.ok() && !made->empty()) items.erase(JoinKeyText(made->front().key));
-  return SetAside(batch, row, fault);
-}
-
-absl::Status JoinReader::SetAside(const Batch& batch, const RowChange& row,
-                                  const std::string& reason) {
-  if (absl::Status status = WaitForProjector(batch); !status.ok()) return status;
-  projector_.SetAside({batch.binding->name(), batch.binding->mapping.RowNames(row).front(),
-                       batch.position, reason, HashesOf(batch.binding->mapping, row)},
-                      batch.ending->Sent());
-  return absl::OkStatus();
-}
-
-absl::Status JoinReader::WaitForProjector(const Batch& batch) {
-  while (!projector_.WaitForRoom(batch.turn.mapping, kSlice)) {
-    if (absl::Status status = GoOnForLong(batch); !status.ok()) return status;
-  }
-  return stop_.stop_requested() ? StoppedError() : absl::OkStatus();
 }
 
 }  // namespace fastpath::hybrid
