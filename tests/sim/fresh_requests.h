@@ -46,15 +46,30 @@ inline api::Request Polling(const std::string& table, const api::RelayResult& se
   return request;
 }
 
+inline uint64_t HashOfKey(const std::string& key) {
+  return *client::internal::HashOfEncoded(model::EncodeValue(model::Value::String(key)));
+}
+
 // `aside` has the keys of the rows that are set aside.
 inline api::Request Passing(const std::string& table, const api::RelayResult& seen, uint32_t space,
                             const std::vector<std::string>& aside = {}) {
   api::Request request = Polling(table, seen);
   api::BarrierResult& pass = *request.mutable_relay()->mutable_pass();
   pass.set_space(space);
-  for (const std::string& key : aside) {
-    pass.add_aside(*client::internal::HashOfEncoded(model::EncodeValue(model::Value::String(key))));
-  }
+  for (const std::string& key : aside) pass.add_aside(HashOfKey(key));
+  return request;
+}
+
+// Passes the barriers with reads that were `seen`, except for the keys `open`. Requires one.
+inline api::Request PassingReads(const std::string& table, const api::RelayResult& seen,
+                                 uint32_t space, const std::vector<std::string>& open,
+                                 const std::vector<std::string>& aside = {}) {
+  api::Request request = Passing(table, seen, space, aside);
+  api::RelayRequest& relay = *request.mutable_relay();
+  relay.clear_number();
+  for (const api::RelayResult::Keyed& each : seen.with_reads()) relay.add_only(each.number());
+  relay.mutable_pass()->set_only_reads(true);
+  for (const std::string& key : open) relay.mutable_pass()->add_open(HashOfKey(key));
   return request;
 }
 

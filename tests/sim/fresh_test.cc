@@ -12,6 +12,7 @@
 #include "client/internal/batch.h"
 #include "node/relay.h"
 #include "partition/model/key.h"
+#include "partition/requests/read_hashes.h"
 #include "storage/keys.h"
 #include "tests/sim/fixture.h"
 #include "tests/sim/fresh_requests.h"
@@ -116,6 +117,9 @@ class FreshReads : public CheckedTest {
   void Pass(const api::RelayResult& seen) {
     EXPECT_EQ(Tell(Passing(kOrders, seen, spaces_[kOrders])), api::OK);
   }
+  void PassReads(const api::RelayResult& seen, const std::vector<std::string>& open = {}) {
+    EXPECT_EQ(Tell(PassingReads(kOrders, seen, spaces_[kOrders], open, aside_)), api::OK);
+  }
   // From now on the daemon passes each barrier after `lag_`. It ends if a poll fails.
   void Serve(const std::string& table = kOrders, const api::RelayResult& seen = {}) {
     CallAsDaemon(Polling(table, seen), [this, table, seen](const Answer& answer) {
@@ -184,6 +188,82 @@ TEST_F(FreshReads, ReadsShareBarriersAndFourAreInFlightAtMost) {
   Pass(Look());
   EXPECT_EQ(Ends(), (Counts{{"OK", 60}}));
   EXPECT_EQ(BarriersSent(), 5u);
+}
+
+TEST_F(FreshReads, OnlyAReadOfAnOpenKeyAsksAgain) {
+  Start();
+  const Reading& closed = Begin(Getting(api::FRESH_YES, "a"));
+  const Reading& query = Begin(Asking(api::FRESH_YES, QueryOne(kOrders, "c")));
+  const Reading& aside = Begin(Getting(api::FRESH_YES, "d"));
+  const Reading& both = Begin(GettingFromBoth(api::FRESH_YES, kOrders));
+  const Reading& open = BeginAndWait(Getting(api::FRESH_YES, "b"));
+  const api::RelayResult shared = Look();
+  EXPECT_TRUE(shared.all_by_key() && shared.keyed().empty());
+  EXPECT_EQ(shared.with_reads_size(), 1);
+  aside_ = {"d"};
+  PassReads(shared, {"b"});
+  EXPECT_EQ(closed.end + query.end + aside.end, "OKOKSET_ASIDE");
+  EXPECT_EQ(open.end + both.end, "WAITSWAITS");
+  const api::RelayResult again = Look(shared);
+  ASSERT_EQ(again.keyed_size(), 2);
+  EXPECT_TRUE(again.all_by_key() && again.keyed(0).request().by_key());
+  api::Request answer = Passing(kOrders, again, spaces_[kOrders]);
+  for (const auto& each : again.keyed()) answer.mutable_relay()->add_only(each.number());
+  EXPECT_EQ(Tell(answer), api::OK);
+  EXPECT_EQ(open.end + both.end, "OKOK");
+}
+
+TEST_F(FreshReads, APassForReadsServesNoOtherRead) {
+  Start();
+  const Reading& scan = Begin(Scanning(api::FRESH_YES));
+  const Reading& index = BeginAndWait(QueryingIndex(api::FRESH_YES));
+  const Reading& named = BeginAndWait(Getting(api::FRESH_YES, "a"));
+  const api::RelayResult seen = Look();
+  EXPECT_FALSE(seen.all_by_key());
+  const uint64_t moment = BarriersSent() - 1;
+  const Reading& later = BeginAndWait(Getting(api::FRESH_YES, "b"));
+  api::Request answer = PassingReads(kOrders, seen, spaces_[kOrders], {});
+  answer.mutable_relay()->set_number(Look().number());
+  EXPECT_EQ(Tell(answer), api::OK);
+  // The next request of a call that began before that barrier.
+  std::string next = "WAITS";
+  reader_->core().Call(
+      Getting(api::FRESH_YES, "c"), Target::Key(), kPatience,
+      [&](const Answer& got) { next = EndOf(got.reply); }, /*pause=*/0, moment);
+  RunFor(kMoment);
+  EXPECT_EQ(named.end, "OK");
+  EXPECT_EQ(scan.end + index.end + later.end + next, "WAITSWAITSWAITSWAITS");
+  Pass(Look());  // As an older daemon answers.
+  EXPECT_EQ(scan.end + index.end + later.end + next, "OKOKOKOK");
+}
+
+TEST_F(FreshReads, AReadByKeyDoesNotWaitBehindScans) {
+  Start();
+  for (int i = 0; i < 6; ++i) BeginAndWait(Scanning(api::FRESH_YES));
+  const Reading& get = BeginAndWait(Getting(api::FRESH_YES));
+  PassReads(Look());
+  EXPECT_EQ(get.end, "OK");
+  Serve();
+  RunFor(kSecond / 2);
+  EXPECT_EQ(Ends(), (Counts{{"OK", 7}}));
+}
+
+TEST_F(FreshReads, ABarrierNamesSoManyReadsAndLearnsOnlyOfThem) {
+  Start();
+  for (size_t i = 0; i <= requests::kBarrierReadsLimit; ++i) Begin(Getting(api::FRESH_YES));
+  RawClient asker(simulation(), "raw", Relay());
+  api::Request barrier = RequestOf("barrier { table: 'orders' }");
+  barrier.mutable_barrier()->add_reads(HashOfKey("b"));
+  asker.Send(barrier, /*epoch=*/0);
+  RunFor(2 * kMoment);
+  EXPECT_EQ(BarriersSent(), 2u);
+  PassReads(Look(), {"b", "c"});
+  const api::BarrierResult pass = asker.Hear().barrier();
+  EXPECT_TRUE(pass.only_reads() && pass.open_size() == 1 && pass.open(0) == HashOfKey("b"));
+  barrier.mutable_barrier()->mutable_reads()->Resize(requests::kBarrierReadsLimit + 1, 0);
+  EXPECT_EQ(EndOf(asker.Ask(ToGroup1(barrier))), "TOO_LARGE");
+  RunFor(kSecond);
+  EXPECT_EQ(Ends(), (Counts{{"OK", static_cast<int>(readings_.size())}}));
 }
 
 TEST_F(FreshReads, APageFromManyGroupsNeedsOneBarrier) {

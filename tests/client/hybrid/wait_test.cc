@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "client/hybrid/daemon/wait_room.h"
 #include "client/hybrid/wait/request.h"
 
@@ -302,6 +303,84 @@ class WaitRoomBarriers : public WaitRoomTest {
     return verdict.kind == Verdict::Kind::kPassed ? "" : api::NotFresh::Reason_Name(verdict.reason);
   }
 };
+
+// The mapping `users` has received the commits up to 0x200, and written those up to 0x100.
+class WaitRoomKeys : public WaitRoomBarriers {
+ protected:
+  WaitRoomKeys() {
+    const auto ask = [this](const std::string&, std::span<const uint64_t> hashes) {
+      for (const uint64_t hash : hashes) asked_ = hash;
+    };
+    room_->Open({}, nullptr, {keys_, ask});
+    room_->Behind("users", 0x100);
+    room_->Reach(0x200);
+  }
+  ~WaitRoomKeys() override { room_.reset(); }
+
+  OpenKeys::Mark Change(Lsn commit, uint64_t hash) {
+    return keys_->Open("users", commit, ItemHashes{hash, hash});
+  }
+  std::future<Verdict> AwaitReads(std::vector<uint64_t> reads, bool reports, Time came,
+                                  std::vector<uint64_t> filled = {}) {
+    std::promise<Verdict> told;
+    std::future<Verdict> verdict = told.get_future();
+    std::vector<WaitRoom::Barrier> barriers;
+    barriers.push_back(
+        {room_->stream().serial, 0x200, std::make_shared<Names>(Names{"orders", "users"}), came,
+         [told = std::move(told)](const Verdict& given) mutable { told.set_value(given); },
+         /*raises=*/0, std::move(filled), std::move(reads), reports});
+    room_->Await(std::move(barriers), /*flushed=*/0);
+    return verdict;
+  }
+  // The overdue answer for the reads 1 and 2.
+  std::string Report(std::vector<uint64_t> filled = {}) {
+    const Verdict verdict = AwaitReads({1, 2}, /*reports=*/true, LongAgo(), filled).get();
+    if (verdict.kind != Verdict::Kind::kPassed) return api::NotFresh::Reason_Name(verdict.reason);
+    return verdict.only_keys ? "open:" + absl::StrJoin(verdict.open, ",") : "whole table";
+  }
+
+  const std::shared_ptr<StreamKeys> keys_ =
+      std::make_shared<StreamKeys>([this] { room_->Recheck(); });
+  std::atomic<uint64_t> asked_{0};
+};
+
+TEST_F(WaitRoomKeys, ASharedBarrierReportsItsOpenKeysAndALoneOneWaits) {
+  Change(0x150, /*hash=*/3);
+  Change(0x200, /*hash=*/1);
+  EXPECT_EQ(Report(), "open:");
+  EXPECT_EQ(OverdueAt(0x200), "LAG");
+  const OpenKeys::Mark own = Change(0x150, /*hash=*/2);
+  EXPECT_EQ(Report(), "open:2");
+  EXPECT_EQ(asked_, 2u);
+  std::future<Verdict> lone = AwaitReads({2}, /*reports=*/false, Late());
+  EXPECT_EQ(lone.wait_for(std::chrono::seconds(0)), std::future_status::timeout);
+  keys_->Close("users", own);
+  EXPECT_TRUE(lone.get().only_keys);
+  room_->Behind("users", std::nullopt);
+  EXPECT_EQ(Report(), "whole table");
+}
+
+TEST_F(WaitRoomKeys, ABarrierAwaitsASearchAndTheCommitsThatItHasSeen) {
+  const OpenKeys::Mark search = keys_->Open("users", 0x150, std::nullopt);
+  EXPECT_EQ(Report(), "LAG");
+  room_->LookedAhead("users", {.first = 0x150, .end = 0x300, .depth = 1});
+  keys_->Close("users", search);
+  EXPECT_EQ(Report(), "LAG");
+  Change(0x250, /*hash=*/1);
+  room_->Reach(0x300);
+  EXPECT_EQ(Report(), "open:1");
+}
+
+TEST_F(WaitRoomKeys, InDoubtABarrierWaitsForTheWholeTable) {
+  room_->Hold("orders", "is being copied", /*copy=*/5, /*space=*/7);
+  EXPECT_EQ(Report(), "COPY");
+  EXPECT_EQ(Report(/*filled=*/{5}), "LAG");
+  room_->Release("orders", /*space=*/7);
+  room_->Open();
+  room_->Behind("users", 0x100);
+  room_->Reach(0x200);
+  EXPECT_EQ(Report(), "LAG");
+}
 
 TEST_F(WaitRoomBarriers, OnePassesOnceAllMappingsOfItsTableHaveThePosition) {
   std::future<Verdict> verdict = Await(0x200, Late());
