@@ -19,7 +19,7 @@ from effort import LONG, ONLY_LONG
 from node import folder
 from pair import BIN, PATIENCE_S, eventually
 from s3_server import s3_server
-from workloads import Bank, Drafts, Likes, Orders, Posts
+from workloads import Bank, Drafts, Likes, Orders, Pages, Posts
 from world import World
 
 SEED = int(os.environ.get("FASTPATH_SEED") or random.randrange(10**9))
@@ -62,14 +62,14 @@ class Everything(unittest.TestCase):
     def start_load(self):
         world = self.world
         self.workloads = [kind(world, region, SEED) for kind in (Bank, Posts, Likes) for region in world.regions]
-        self.workloads += [kind(world, world.east, SEED) for kind in (Orders, Drafts)]
+        self.workloads += [kind(world, world.east, SEED) for kind in (Orders, Pages, Drafts)]
         for workload in self.workloads:
             workload.set_up()
         if "allow-overwrite" in subprocess.check_output([world.pair.programs / "fastpath-pair", "--help"], text=True):
             self.assertIn("1 such item", world.pair.run("run").stderr)
             world.pair.do("allow-overwrite", "orders")
         world.pair.start()
-        eventually("the pair has made its tables", lambda: world.pair.run("status").stdout.count(" live ") == 2, interval_s=0.3)
+        eventually("the pair has made its tables", lambda: world.pair.run("status").stdout.count(" live ") == 3, interval_s=0.3)
         for table in ARCHIVED:
             world.east.fastpath("table", "update", table, "--recovery=1d")
         self.groups = {region: len(world.status(region)["groups"]) for region in world.regions}
@@ -188,7 +188,7 @@ class Everything(unittest.TestCase):
         self.assertEqual(sum(item["balance"] for item in tables["bank"].values()), 0, "a transaction is torn")
         for each in self.workloads:
             in_east = each.region is self.world.east
-            if in_east or each.table == "posts":
+            if each.table in tables and (in_east or each.table == "posts"):
                 first = each.acknowledged(second - CLOCKS_DIFFER_S) if in_east and each.local else arrived[each]
                 self.assertEqual(each.wrong(tables[each.table], first, each.begun(second + CLOCKS_DIFFER_S)), [])
 

@@ -169,8 +169,8 @@ class Orders(Workload):
 
     def write(self, state, changes):
         for key, item in changes.items():
-            sql = (f"INSERT INTO orders VALUES ('{key}', {item['step']}) ON CONFLICT (id) DO UPDATE SET step = excluded.step"
-                   if item else f"DELETE FROM orders WHERE id = '{key}'")
+            sql = (f"INSERT INTO {self.table} VALUES ('{key}', {item['step']}) ON CONFLICT (id) DO UPDATE SET step = excluded.step"
+                   if item else f"DELETE FROM {self.table} WHERE id = '{key}'")
             eventually(f"PostgreSQL takes {sql}", lambda sql=sql: self._commits(sql))
 
     def _commits(self, sql):
@@ -182,6 +182,22 @@ class Orders(Workload):
 
     def copies(self):
         return {**super().copies(), "PostgreSQL": self.world.rows(self.table)}
+
+
+class Pages(Orders):
+    """Joined rows. A fresh read follows each commit, and must show it or fail."""
+
+    table = "pages"
+
+    def set_up(self):
+        self.world.postgres.run("CREATE TABLE heads (id text PRIMARY KEY); CREATE TABLE pages (id text PRIMARY KEY, step int);"
+                                f"INSERT INTO heads SELECT unnest(ARRAY{self.keys})")
+
+    def write(self, state, changes):
+        super().write(state, changes)
+        for key, item in changes.items():
+            if got := self.sdk.attempt("get_item", TableName=self.table, Key={"id": {"S": key}}, ConsistentRead=True):
+                assert got.get("Item") == (item and {"id": {"S": key}, **numbers(item)}), f"a fresh read after {changes} got {got}"
 
 
 class Drafts(Workload):

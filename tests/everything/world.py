@@ -27,6 +27,12 @@ from = "public.orders"
 key = {{ id = "{{id}}" }}
 protect = true
 [[mapping]]
+name = "pages"
+query = "SELECT h.id, p.step FROM heads h JOIN pages p ON p.id = h.id"
+key = {{ id = "{{id}}" }}
+protect = true
+fresh = true
+[[mapping]]
 name = "notes"
 from = "public.notes"
 key = {{ id = "{{id}}" }}
@@ -56,7 +62,7 @@ class Sdk:
             if "ConditionalCheckFailed" in str(error):
                 return "condition"
             # A busy machine can miss a deadline, and a transaction can meet its own earlier try.
-            if "no answer within" not in str(error) and "TransactionConflict" not in str(error):
+            if not any(words in str(error) for words in ("no answer within", "NotFreshException", "TransactionConflict")):
                 assert before % 2 or before != self.disturbances, f"no fault touches {self.name}, but {request} got: {error}"
                 passing = isinstance(error, BotoCoreError) or error.response["ResponseMetadata"]["HTTPStatusCode"] >= 500
                 assert passing, f"an SDK would not repeat {request} after: {error}"
