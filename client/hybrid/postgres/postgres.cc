@@ -296,6 +296,17 @@ absl::StatusOr<pg_result*> Postgres::NextResult(const std::string& trying,
 
 absl::StatusOr<Rows> Postgres::Query(const std::string& sql, const std::string& trying,
                                      std::chrono::milliseconds limit) {
+  return Execute(sql, trying, limit, std::nullopt);
+}
+
+absl::Status Postgres::CopyIn(const std::string& sql, std::string_view data,
+                              const std::string& trying) {
+  return Execute(sql, trying, {}, data).status();
+}
+
+absl::StatusOr<Rows> Postgres::Execute(const std::string& sql, const std::string& trying,
+                                       std::chrono::milliseconds limit,
+                                       std::optional<std::string_view> input) {
   if (inherited() || PQsendQuery(raw(), sql.c_str()) == 0) return Broken(trying);
   const auto until = Clock::now() + (limit.count() == 0 ? statement_limit_ : limit);
   std::optional<absl::StatusOr<Rows>> answer;
@@ -312,7 +323,11 @@ absl::StatusOr<Rows> Postgres::Query(const std::string& sql, const std::string& 
       silence_->ExpectStream();
       return rows;
     }
-    if (status == PGRES_TUPLES_OK || status == PGRES_COMMAND_OK) {
+    if (status == PGRES_COPY_IN) {  // libpq queues the data, and NextResult sends it.
+      const bool queued =
+          input && PQputCopyData(raw(), input->data(), static_cast<int>(input->size())) == 1;
+      if (!queued || PQputCopyEnd(raw(), nullptr) != 1) return Broken(trying);
+    } else if (status == PGRES_TUPLES_OK || status == PGRES_COMMAND_OK) {
       answer = rows;
     } else {
       answer = Refused(*result, trying);

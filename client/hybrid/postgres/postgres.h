@@ -89,6 +89,9 @@ class Postgres {
   absl::StatusOr<Rows> Query(const std::string& sql, const std::string& trying,
                              std::chrono::milliseconds limit = {});
 
+  // As Query. The last statement is a COPY FROM STDIN, which reads `data`.
+  absl::Status CopyIn(const std::string& sql, std::string_view data, const std::string& trying);
+
   // As Query, but a row at a time, so that memory does not grow with the answer: BeginRows, then
   // NextRow until it gives nothing or an error. No other statement before that.
   absl::Status BeginRows(const std::string& sql, const std::string& trying);
@@ -129,6 +132,9 @@ class Postgres {
   absl::StatusOr<Postgres> Greet(const PostgresOptions& options, const std::string& trying) &&;
   // Waits for the next result of the statement under way; null: it has ended.
   absl::StatusOr<pg_result*> NextResult(const std::string& trying, Clock::time_point until);
+  absl::StatusOr<Rows> Execute(const std::string& sql, const std::string& trying,
+                               std::chrono::milliseconds limit,
+                               std::optional<std::string_view> input);
   void Cancel();
 
   std::unique_ptr<pg_conn, Finish> connection_;

@@ -116,7 +116,7 @@ absl::Status SqlRound::Fill(SqlCopy& copy, Clock::time_point until) {
   if (copy.begun() && copy.journal.space != table->journal().space()) {
     copy.StartOver("the table has another journal");
   }
-  if (!copy.begun() && !table->sql_copy()) return OpenJournal(copy);
+  if (!copy.begun() && !table->sql_copy()) return OpenJournal(copy, until);
   // Until all groups have the journal, a transaction may lack its restore time.
   if (!copy.begun() && !table->writes_change()) {
     if (absl::Status begun = Begin(copy, *table, until); !begun.ok()) return begun;
@@ -124,11 +124,14 @@ absl::Status SqlRound::Fill(SqlCopy& copy, Clock::time_point until) {
   return copy.begun() ? Scan(copy, *table, until) : absl::OkStatus();
 }
 
-absl::Status SqlRound::OpenJournal(SqlCopy& copy) {
+absl::Status SqlRound::OpenJournal(SqlCopy& copy, Clock::time_point until) {
   api::UpdateTableRequest change;
   change.set_name(copy.name());
   change.set_sql_copy(true);
   const client::Result<api::Table> changed = session_.client.UpdateTable(change).Wait();
+  if (changed.ok() && Clock::now() < until) {  // The groups usually have the journal in a moment.
+    has_more_ |= session_.client.WaitUntilActive(copy.name(), kFillSlice).Wait().ok();
+  }
   if (changed.ok() || changed.code() == api::TABLE_BUSY) return absl::OkStatus();
   const absl::Status status = ToStatus(changed.failure(), "open the journal of " + copy.name());
   const char* const advice = changed.code() == api::UNIMPLEMENTED
@@ -177,10 +180,8 @@ absl::Status SqlRound::Scan(SqlCopy& copy, const api::Table& table, Clock::time_
     if (!page.ok()) return ToStatus(page.failure(), "scan the table " + copy.name());
     copy.scan_after = page->last_key ? std::optional(PartsOfKey(*page->last_key)) : std::nullopt;
     if (copy.scan_after && Clock::now() < until) next = ask();
-    RowBatch batch;
-    for (const client::Item& item : page->items) batch.Add(KeyOfScanned(table, item), &item);
     copy.items_copied += page->items.size();
-    if (absl::Status written = Write(copy, batch); !written.ok()) return written;
+    if (absl::Status written = WritePage(copy, table, *page); !written.ok()) return written;
   }
   if (copy.scan_after) return absl::OkStatus();
   return postgres_.Query("ANALYZE (SKIP_LOCKED) " + RowsOf(copy.name()), "analyse " + copy.name())
@@ -270,6 +271,17 @@ absl::Status SqlRound::Commit(const std::map<std::string, std::string>& before) 
   copies_.age = std::chrono::duration_cast<std::chrono::milliseconds>(Clock::now() - began_);
   copies_.error.clear();
   return absl::OkStatus();
+}
+
+absl::Status SqlRound::WritePage(const SqlCopy& copy, const api::Table& table,
+                                 const client::Page& page) {
+  if (const std::optional<PageOfRows> rows = RowsOfPage(table, page.items)) {
+    rows_ += page.items.size();
+    return postgres_.CopyIn(rows->sql, rows->data, "write the copy of " + copy.name());
+  }
+  RowBatch batch;
+  for (const client::Item& item : page.items) batch.Add(KeyOfScanned(table, item), &item);
+  return Write(copy, batch);
 }
 
 absl::Status SqlRound::Write(const SqlCopy& copy, RowBatch& batch) {

@@ -56,7 +56,7 @@ class SqlRound {
   bool IsLeftOut(SqlCopy& copy);
   // The steps of a first copy.
   absl::Status Fill(SqlCopy& copy, Clock::time_point until);
-  absl::Status OpenJournal(SqlCopy& copy);
+  absl::Status OpenJournal(SqlCopy& copy, Clock::time_point until);
   absl::Status Begin(SqlCopy& copy, const api::Table& table, Clock::time_point until);
   absl::Status Scan(SqlCopy& copy, const api::Table& table, Clock::time_point until);
 
@@ -65,6 +65,7 @@ class SqlRound {
   void Settle(SqlCopy& copy, bool whole);
   absl::Status Commit(const std::map<std::string, std::string>& before);
 
+  absl::Status WritePage(const SqlCopy& copy, const api::Table& table, const client::Page& page);
   absl::Status Write(const SqlCopy& copy, RowBatch& batch);
   // Turns an error that concerns only this table into a refusal, and returns Aborted.
   absl::Status Blame(const SqlCopy& copy, const absl::Status& status);

@@ -36,6 +36,41 @@ std::string JsonOfRow(const std::string& id, const client::Key& key, const clien
   return text;
 }
 
+void AppendBigEndian(std::string& out, uint64_t number, int bytes) {
+  for (int shift = 8 * (bytes - 1); shift >= 0; shift -= 8)
+    out += static_cast<char>(number >> shift);
+}
+
+// COPY's binary format: a header, and for each row the number of its fields and their lengths.
+constexpr std::string_view kBinaryCopyHeader{"PGCOPY\n\377\r\n\0\0\0\0\0\0\0\0\0", 19};
+constexpr uint64_t kAbsentInCopy = UINT64_MAX;  // As a length it is NULL, and as a count the end.
+constexpr char kJsonbVersion = 1;
+
+void AppendCopyField(std::string& out, std::string_view bytes) {
+  AppendBigEndian(out, bytes.size(), 4);
+  out += bytes;
+}
+
+// Equal to the text that PostgreSQL takes from the value's JSON.
+std::string TextOfKeyPart(const client::Value& value) {
+  if (value.is(model::Type::kNumber)) return value.number().ToString();
+  if (value.is(model::Type::kBinary)) return absl::Base64Escape(value.text());
+  return absl::StrReplaceAll(value.text(), {{absl::string_view("\0", 1), "\xef\xbf\xbd"}});
+}
+
+void AppendCopyRow(std::string& out, const std::string& id, const client::Key& key,
+                   const client::Item& item) {
+  AppendBigEndian(out, 4, 2);
+  AppendCopyField(out, id);
+  AppendCopyField(out, TextOfKeyPart(key.partition));
+  key.sort ? AppendCopyField(out, TextOfKeyPart(*key.sort))
+           : AppendBigEndian(out, kAbsentInCopy, 4);
+  std::string json = model::JsonWriter().Item(item, model::Dialect::kPlain).Take();
+  ReplaceNulEscapes(json);
+  AppendBigEndian(out, json.size() + 1, 4);
+  out.append(1, kJsonbVersion).append(json);
+}
+
 }  // namespace
 
 std::string RelationOf(const std::string& table) {
@@ -90,7 +125,7 @@ std::string RowIdOf(const client::Key& key) {
   const uint64_t hash = model::KeyHash(parts);
   if (key.sort) model::AppendKeyPart(parts, *key.sort);
   std::string id;
-  for (int shift = 56; shift >= 0; shift -= 8) id += static_cast<char>(hash >> shift);
+  AppendBigEndian(id, hash, kRowHashBytes);
   id += parts;
   if (id.size() < kLongRowIdBytes) return id;
   const auth::Digest digest = auth::Sha256(parts);
@@ -148,6 +183,27 @@ std::string RowBatch::Writes(const std::string& table) const {
                     " WHERE known.item <> excluded.item;");
   }
   return sql;
+}
+
+std::optional<PageOfRows> RowsOfPage(const api::Table& table,
+                                     const std::vector<client::Item>& items) {
+  if (items.empty()) return std::nullopt;
+  std::string data(kBinaryCopyHeader), first, last;
+  for (const client::Item& item : items) {
+    const client::Key key = KeyOfScanned(table, item);
+    std::string id = RowIdOf(key);
+    // A digest does not keep the order of the keys.
+    if (id <= last || id.size() >= kLongRowIdBytes - sizeof(auth::Digest)) return std::nullopt;
+    AppendCopyRow(data, id, key, item);
+    if (first.empty()) first = id;
+    last = std::move(id);
+  }
+  AppendBigEndian(data, kAbsentInCopy, 2);
+  const std::string rows = RowsOf(table.name());
+  return PageOfRows{absl::StrCat("DELETE FROM ", rows, " WHERE id BETWEEN ", ByteaLiteral(first),
+                                 " AND ", ByteaLiteral(last), "; COPY ", rows,
+                                 " (id, pk, sk, item) FROM STDIN (FORMAT binary)"),
+                    std::move(data)};
 }
 
 }  // namespace fastpath::hybrid

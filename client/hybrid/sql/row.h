@@ -14,6 +14,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "client/item.h"
 
@@ -56,5 +57,15 @@ class RowBatch {
   std::map<std::string, std::string> rows_;  // By id: a JSON array, or nothing for a deletion.
   size_t added_bytes_ = 0;                   // Also counts the changes that were replaced.
 };
+
+// A page of a scan, for COPY, which is about twice as fast as an upsert. Records may have written
+// some of its rows already. So the statement first deletes the page's range of ids.
+struct PageOfRows {
+  std::string sql;
+  std::string data;
+};
+// Nothing: the page is empty, or its range of ids could include a row of another page.
+std::optional<PageOfRows> RowsOfPage(const api::Table& table,
+                                     const std::vector<client::Item>& items);
 
 }  // namespace fastpath::hybrid

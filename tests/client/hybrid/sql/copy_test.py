@@ -76,6 +76,9 @@ class Views(stores.Case):
         self.assertIn(decimal.Decimal("1E-130"), stores.exact(rows[0][3]))
         self.assertEqual(self.sql(f'SELECT pk FROM fastpath_sql."{views[long_name]}" ORDER BY 1'), [("-0.5",), (str(10**37 + 1),)])
         daemon.do("verify")
+        for table in ("status", long_name):  # A scan must give the same rows as the records.
+            daemon.do("backfill", "--sql", table)
+        daemon.do("verify")
 
     def test_expired_items_leave(self):
         self.create("passing", "--partition-key=id:S", "--ttl=ends", items=[{"id": "stays"}, {"id": "goes"}])
