@@ -18,6 +18,9 @@ const ABORTED = Symbol('aborted');
 const KEY_REFUSED = /^(?:ExpiredToken|UnrecognizedClient)/;
 const NOT_RUN = /^(?:ExpiredToken|InvalidSignature|ProvisionedThroughputExceeded|RequestLimitExceeded|Throttling|UnrecognizedClient)/;
 
+/** A firewall gives such a status for a request's type, size or content. @param {number} status */
+const isBarred = (status) => (status > 400 && status < 500 && status !== 429) || status === 501;
+
 /** Copies of a process from one snapshot would share the cached randomness. @param {Link} link */
 const newId = (link) => crypto.randomUUID({ disableEntropyCache: link.inLambda });
 
@@ -34,6 +37,8 @@ class Call {
   retryUntilMs = Infinity;
   /** The latest one. @type {Answer | undefined} */
   answer;
+  /** Its further tries join no bundle. */
+  goesAlone = false;
   /** Whether a try of this write may have taken effect. */
   #inDoubt = false;
   /** @type {any} */
@@ -67,7 +72,7 @@ class Call {
     }
   }
 
-  /** The SDK's retry middleware calls it. */
+  /** The SDK's retry middleware calls it. @returns {Promise<{output: Json}>} */
   async tryOnce() {
     const keyIsCurrent = !this.tries || await this.#renewKey();
     const { signal, link, plan } = this;
@@ -86,6 +91,8 @@ class Call {
       if (!keyIsCurrent && KEY_REFUSED.test(error?.name)) throw new TooLate(); // This refusal would hide that the write may have run.
       if (error instanceof TooLate) this.tries -= 1;
       else await this.#noteFailure(error, current);
+      if (current.hasErrorOfProxy && this.#leavesBundles(error, transport)) return this.tryOnce();
+      if (error?.$response) link.noteRefusal(error, current);
       throw error;
     } finally {
       signal?.removeEventListener('abort', abort);
@@ -107,12 +114,20 @@ class Call {
     return true;
   }
 
+  /** The SDK would not retry some errors of a proxy, so one of them would fail all calls of a bundle. Each call then asks alone.
+   * Older SDKs lose the status of an answer that is not JSON. @param {any} error @param {Route['transport']} transport */
+  #leavesBundles(error, transport) {
+    const barred = isBarred(this.answer?.status ?? 0);
+    if (barred) transport.pauseBundles();
+    this.goesAlone = barred || !error?.$metadata?.httpStatusCode;
+    return this.goesAlone;
+  }
+
   /** @param {any} error @param {Try} tried */
   async #noteFailure(error, tried) {
     this.#lastError = error;
     if (this.retryUntilMs < Infinity && !NOT_RUN.test(error?.name)) this.#inDoubt = true;
     if (tried.bill) await this.link.shareBill(error, tried.bill);
-    if (error?.$response) this.link.noteRefusal(error, tried);
   }
 }
 

@@ -144,7 +144,10 @@ class Exchange {
     if (this.#hasLines) return this.fail(reset('socket hang up'));
     const text = this.#takeText();
     if (this.#tries.length > 1 && this.#refusesBundles(text)) return this.#transport.sendSingly(open);
-    for (const each of open) each.answer({ status: this.#status, headers: this.#headers, text });
+    for (const each of open) {
+      each.hasErrorOfProxy = this.#tries.length > 1 && !this.#headers['fastpath-bundles'];
+      each.answer({ status: this.#status, headers: this.#headers, text });
+    }
   }
 
   /** @param {NodeJS.ErrnoException} error @param {boolean} [isOfSdk] A single call then gets the error itself. */

@@ -80,15 +80,19 @@ class Transport {
 
   /** @param {Try} each */
   send(each) {
-    const { operation, body, id } = each.call;
-    if (!BUNDLED.has(operation) || body.length > MAX_BUNDLED_LENGTH) each.holder = this.#singles.add(each);
+    const { operation, body, id, goesAlone } = each.call;
+    if (goesAlone || !BUNDLED.has(operation) || body.length > MAX_BUNDLED_LENGTH) each.holder = this.#singles.add(each);
     else each.holder = (id ? this.#writes : this.#reads).add(each);
     this.#schedule();
   }
 
+  pauseBundles() {
+    this.#singlyUntilMs = nowMs() + REFUSED_MS;
+  }
+
   /** Takes back the tries of a bundle that a server has refused. @param {Try[]} tries */
   sendSingly(tries) {
-    this.#singlyUntilMs = nowMs() + REFUSED_MS;
+    this.pauseBundles();
     for (const each of tries) Object.assign(each, { holder: this.#singles.add(each), onEnd: undefined });
     this.#room += tries.length;
     this.#schedule();

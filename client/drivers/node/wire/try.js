@@ -21,6 +21,8 @@ class Try {
   onEnd;
   /** It is set while the try shares the fate of a bundle. @type {Bill | undefined} */
   bill;
+  /** Whether a proxy has answered its whole bundle with an error. */
+  hasErrorOfProxy = false;
   #startedClock = false;
   /** @type {((answer: Answer) => void) | undefined} */
   #resolve;

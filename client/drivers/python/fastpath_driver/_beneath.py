@@ -14,7 +14,7 @@ from typing import Any
 from . import _clock
 from ._bundles import Bundler
 from ._cache import Caches, describe_hit, written_by
-from ._calls import Codec, note_outcome, send_again, to_body
+from ._calls import Codec, note_outcome, send_again, send_first, to_body
 from ._hooks import READS, Hook, is_the_sdks
 from ._sdk import Json, Sdk, checksum_error, features_in_use, raw_headers
 from ._seams import LAYERS
@@ -208,7 +208,7 @@ class HookedCall:
                                    if name not in exchange.headers and name not in _WRITTEN_ANEW])
         request.user_agent = f"{headers.get('user-agent', '')} fastpath-driver"
         is_retry, exchange.request = exchange.request is not None, request
-        outcome = send_again(request, self._bundler, credentials) if is_retry else self._bundler.send(request)
+        outcome = send_again(request, self._bundler, credentials) if is_retry else send_first(request, self._bundler)
         if outcome is None:
             return self._end(exchange)
         exchange.outcome = outcome

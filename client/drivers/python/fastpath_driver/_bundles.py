@@ -237,6 +237,11 @@ def _refuses_bundle(answer: Answer) -> bool:
     return answer.status == 413 or answer.status == 400 and (not _announces(answer) or b"InvalidBundleException" in answer.body)
 
 
+def _bars_bundle(answer: Answer) -> bool:
+    """A firewall gives such a status for a request's type, size or content. It may also give it after the calls have run."""
+    return (400 < answer.status < 500 and answer.status != 429 or answer.status == 501) and not _announces(answer)
+
+
 def _announces(answer: Answer) -> bool:
     return "1" in answer.headers.get(_ANNOUNCEMENT, "").replace(" ", "").split(",")
 
@@ -256,9 +261,11 @@ class Bundler:
         if (self.active and request.attempt == 1 and request.operation in OPERATIONS and len(request.body) <= CALL_LIMIT_BYTES
                 and may_wait_for_others()):
             outcome = (self._writes if request.invocation else self._reads).send(request)
+            request.barred = request.bundled and isinstance(outcome, Answer) and _bars_bundle(outcome)
+            if outcome is None or request.barred:
+                self._paused_until, self.active = time.monotonic() + PAUSE_S, False
             if outcome is not None:
                 return self._noted(outcome)
-            self._paused_until, self.active = time.monotonic() + PAUSE_S, False
         return self._noted(self.transport.send(request))
 
     def _noted(self, outcome: Outcome) -> Outcome:

@@ -38,6 +38,15 @@ def note_outcome(request: Request, outcome: Outcome, context: Json) -> None:
     context[PREPAID], request.prepaid = request.prepaid, False
 
 
+def send_first(request: Request, bundler: Bundler) -> Outcome:
+    """The SDK would not retry a barred request. So each call of a barred bundle asks alone, as a retry."""
+    outcome = bundler.send(request)
+    if not request.barred:
+        return outcome
+    note_outcome(request, outcome, {})
+    return send_again(request, bundler, request.credentials) or outcome
+
+
 def send_again(request: Request, bundler: Bundler, new: Credentials) -> Outcome | None:
     """None if it is too late: the write is too old, or the credentials that it must keep have ended.
 
@@ -101,7 +110,7 @@ class Shortcut:
         context: Json = {}
         if handlers.limit_rate:
             handlers.limit_rate(request=None)
-        outcome = bundler.send(request)
+        outcome = send_first(request, bundler)
         while True:
             response, error = None, None
             if not isinstance(outcome, Answer):

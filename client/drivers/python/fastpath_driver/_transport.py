@@ -45,6 +45,7 @@ class Request:
     attempt: int = 1
     prepaid: bool = False  # The try has failed with its whole bundle, for which another call pays the quota of retries.
     bundled: bool = False
+    barred: bool = False  # A proxy has forbidden the bundle of its first try.
     in_doubt: bool = False  # Whether an earlier try of this write may have run.
 
     def too_late(self, after_s: float = 0) -> bool:

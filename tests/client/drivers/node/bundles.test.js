@@ -132,6 +132,16 @@ for (const [name, announces] of [['SerializationException', false], ['InvalidBun
   });
 }
 
+it('calls that a firewall bars as a bundle pass singly, as retries', async (test) => {
+  const [fake, db] = await acquainted(test, echo, { maxAttempts: 1 });
+  Object.assign(fake, { announces: false, answerBundle: [403, '<html>'] });
+  fake.answer = (call) => (call.input.Key.id.S === 'barred' ? [403, '<html>'] : [...echo(call), { 'fastpath-bundles': '1' }]);
+  const ends = await Promise.allSettled(['a', 'barred', 'b'].map((id) => db.delete(get(id))));
+  assert.deepEqual(ends.map((end) => end.status), ['fulfilled', 'rejected', 'fulfilled']);
+  const tries = (attempt) => fake.calls.filter((call) => call.attempt === attempt).map(({ id, json }) => id + json).sort();
+  assert.deepEqual([tries(2), sizes(fake), (await status(db)).bundles], [tries(1), [3, 1, 1, 1], false]);
+});
+
 it('any other end of a whole bundle is that of each call', async (test) => {
   const [fake, db] = await acquainted(test, echo, { maxAttempts: 1 });
   for (const [answer, error] of [[refusal('UnrecognizedClientException'), { name: 'UnrecognizedClientException' }],

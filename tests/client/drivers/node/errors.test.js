@@ -216,3 +216,13 @@ it("TLS has the agent's authority and certificate, checks the server's name, and
     assert.equal(output.Item.resumed, maxCachedSessions > 0);
   }
 });
+
+it("a proxy's page of HTML fails no call of a bundle, also if the SDK cannot read it", async (test) => {
+  const fake = await gateway(test);
+  const db = fast(fake.config);
+  await db.get(get('a'));
+  fake.announces = false;
+  Object.defineProperty(fake, 'answerBundle', { get: () => fake.requests.length === 2 && [502, '<html>'] });
+  await Promise.all([db.delete(get('a')), db.delete(get('b'))]);
+  assert.deepEqual(fake.calls.slice(1).map(({ attempt }) => attempt), [1, 1, 2, 2]);
+});

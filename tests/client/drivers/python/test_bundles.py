@@ -209,6 +209,14 @@ class Scripted(DriverTest):
             get(self.db)
         self.assertTrue(status(self.db).bundles)
 
+    def test_calls_that_a_firewall_bars_as_a_bundle_pass_singly_as_retries(self):
+        self.connect(attempts=1)
+        self.serve_bundle = lambda _: answer(b"<html>", 403)
+        self.assertEqual((keys_of(self.together("ab", add)), self.sizes(), status(self.db).bundles), (list("ab"), [2, 0, 0], False))
+        bundle, *singles = self.server.requests
+        self.assertCountEqual([(each.headers["amz-sdk-invocation-id"], each.headers["amz-sdk-request"]) for each in singles],
+                              [(fields[1].decode(), "attempt=2") for fields in bundle.lines])
+
     def test_another_error_of_the_bundle_is_each_calls(self):
         self.serve_bundle = lambda _: refusal("UnrecognizedClientException", Fastpath_Bundles=1)
         for future in self.together("ab"):
