@@ -4,7 +4,7 @@
 
 const { nowMs } = require('./clock');
 const { TooLate } = require('./errors');
-const { crypto } = require('./runtime');
+const { newId } = require('./ids');
 const { Try } = require('./wire/try');
 
 /** @import { Link, Route } from './sdk/link' */
@@ -21,12 +21,9 @@ const NOT_RUN = /^(?:ExpiredToken|InvalidSignature|ProvisionedThroughputExceeded
 /** A firewall gives such a status for a request's type, size or content. @param {number} status */
 const isBarred = (status) => (status > 400 && status < 500 && status !== 429) || status === 501;
 
-/** Copies of a process from one snapshot would share the cached randomness. @param {Link} link */
-const newId = (link) => crypto.randomUUID({ disableEntropyCache: link.inLambda });
-
 /** Returns nothing if the SDK must write the request. @param {Link} link @param {Plan} plan @param {Json} parameters In the wire's form. */
 function bodyOf(link, plan, parameters) {
-  if (plan.kind.operation === 'TransactWriteItems') parameters.ClientRequestToken ??= newId(link);
+  if (plan.kind.operation === 'TransactWriteItems') parameters.ClientRequestToken ??= newId(link.inLambda);
   const body = JSON.stringify(parameters);
   return body.includes('\\ud') ? undefined : body; // SDKs differ in how they write half a surrogate pair.
 }
@@ -53,7 +50,7 @@ class Call {
     this.plan = plan;
     this.operation = plan.kind.operation;
     this.signal = signal;
-    this.id = plan.kind.writes ? newId(link) : undefined;
+    this.id = plan.kind.writes ? newId(link.inLambda) : undefined;
     this.parameters = parameters;
     this.body = body;
     this.headers = headers;

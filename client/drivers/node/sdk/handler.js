@@ -37,10 +37,13 @@ const httpFunctions = () => [
   http.request, https.request, net.Socket.prototype.connect, http.ClientRequest, Reflect.get(http.Agent.prototype, 'addRequest'),
 ];
 
+/** Of jest, vitest, node:test or sinon. @param {Json} method */
+const isSpy = (method) => Boolean(method.mock || method.isSinonProxy);
+
 /** Monitors wrap the outer functions of HTTP. Mocks, such as nock and Mock Service Worker, replace the inner ones. */
 function hooksOfHttp() {
   const [request, secureRequest, connect, ClientRequest, addRequest] = httpFunctions();
-  const mocked = isWrapped(ClientRequest, /defaultPort/) || isWrapped(addRequest, /maxTotalSockets/);
+  const mocked = isWrapped(ClientRequest, /defaultPort/) || isWrapped(addRequest, /maxTotalSockets/) || [request, secureRequest].some(isSpy);
   const watched = isWrapped(connect, /lookupAndConnect/) ||
     [request, secureRequest].some((each) => isWrapped(each, /ClientRequest(?:\(url, options, cb\)|, args\)|\(\.\.\.args\))/));
   return { mocked, watched };

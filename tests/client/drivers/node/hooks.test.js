@@ -3,6 +3,7 @@
 
 const assert = require('node:assert/strict');
 const { AsyncLocalStorage } = require('node:async_hooks');
+const crypto = require('node:crypto');
 const http = require('node:http');
 const { it } = require('node:test');
 const { DynamoDB, GetItemCommand } = require('@aws-sdk/client-dynamodb');
@@ -131,6 +132,28 @@ for (const [owner, name, sizes] of [[http, 'request', [1, 3]], [http.Agent.proto
     assert.deepEqual([fake.requests.map(({ calls }) => calls.length), seen], [sizes, ['first', 0, 1, 2].slice(0, sizes.length)]);
   });
 }
+
+for (const [library, marks] of Object.entries({ 'jest and vitest': { mock: {} }, sinon: { isSinonProxy: true } })) {
+  it(`a spy of ${library} in request sees each call alone`, async (test) => {
+    const fake = await gateway(test);
+    const db = fast(fake.config);
+    wrap(test, http, 'request', () => {});
+    Object.assign(http.request, marks);
+    await db.get(get('a'));
+    await Promise.all(times(2, (n) => db.delete(get(n))));
+    assert.deepEqual(fake.requests.map(({ calls }) => calls.length), [1, 1, 1]);
+  });
+}
+
+it('writes keep their own ids when a test fixes randomUUID', async (test) => {
+  const fake = await gateway(test);
+  const db = fast(fake.config);
+  test.mock.method(crypto, 'randomUUID', () => 'fixed');
+  await Promise.all(times(300, () => db.transactWrite({ TransactItems: [{ Delete: get('a') }] })));
+  const ids = fake.calls.flatMap(({ id, input }) => [id, input.ClientRequestToken]);
+  assert.equal(new Set(ids).size, 600);
+  for (const id of ids) assert.match(id, /^[\da-f]{8}-[\da-f]{4}-4[\da-f]{3}-[89ab][\da-f]{3}-[\da-f]{12}$/);
+});
 
 it('no option bypasses a mock of send', async (test) => {
   const fake = await gateway(test);
