@@ -13,7 +13,7 @@ from ._bundles import Bundler
 from ._cache import Caches, TableCache, describe_hit, written_by
 from ._calls import Codec, Shortcut
 from ._encoding import UNUSUAL
-from ._hooks import OPERATIONS, READS, Handlers, Survey, Watch
+from ._hooks import OPERATIONS, READS, Handlers, Survey, Watch, is_the_sdks, mocked_method_of_http
 from ._sdk import VERSION, Json, Sdk, Unsupported
 from ._seams import LAYERS, insert_seams, method_of_class
 from ._signing import Credentials, fit_in_headers
@@ -32,7 +32,7 @@ class Options(NamedTuple):
 class _Verdict(NamedTuple):
     watch: Watch | None
     way: Shortcut | Beneath | str  # A text tells why the SDK makes all calls.
-    tolerated: bool = False  # The program has named the hook in skip_hooks, so `required` only warns of it.
+    tolerated: bool = False  # The hook is named in skip_hooks, or is a mock of HTTP, so `required` only warns of it.
 
 
 class _Process:
@@ -73,6 +73,8 @@ class Driver:
     def status(self) -> Status:
         way, process = self._current_verdict().way, self._process()
         reason = min(way.refusals.copy().values(), default=None) if isinstance(way, Beneath) else way if isinstance(way, str) else None
+        if (outermost := vars(self._client).get("_make_api_call")) is None or is_the_sdks(outermost):
+            reason = "other code has removed the driver from the client, as the end of a patch of '_make_api_call' does"
         return Status(not reason, reason, bool(not reason and process.bundler and process.bundler.active), Calls(**process.counts))
 
     def bust(self, table: str, key: Mapping[str, Any] | None) -> None:
@@ -96,6 +98,8 @@ class Driver:
             for hook in sorted(survey.hooks, key=lambda each: each.name in named):
                 if obstacle := hook.obstacle(named):
                     return _Verdict(watch, obstacle, hook.name in named)
+            if mocked := mocked_method_of_http():
+                return _Verdict(watch, f"a test has mocked the method '{mocked}' of the SDK's HTTP client", tolerated=True)
             sdk = Sdk(client)
             if survey.allows_shortcut:
                 return _Verdict(watch, Shortcut(sdk, Handlers(client, sdk, survey.used), Codec(sdk, *survey.converters())))

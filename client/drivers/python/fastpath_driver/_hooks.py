@@ -3,12 +3,15 @@
 If all of it is the SDK's own, the shortcut runs the handlers for retries, and does the work of the other ones itself.
 """
 
+import http.client
 import operator
 from collections.abc import Iterator
 from types import FunctionType, MethodType, SimpleNamespace
 from typing import Any, NamedTuple
 
+import botocore.awsrequest  # type: ignore
 import botocore.history  # type: ignore
+import urllib3  # type: ignore
 from boto3.dynamodb.types import TypeDeserializer, TypeSerializer  # type: ignore
 
 from ._sdk import Json, Sdk
@@ -56,6 +59,12 @@ _LOWER = ("client.BaseClient._emit_api_params", "client.BaseClient._convert_to_r
           *(f"awsrequest.AWS{scheme}ConnectionPool.{name}" for scheme in ("HTTP", "HTTPS") for name in ("urlopen", "ConnectionCls")))
 # The driver does the work of these itself, so it cannot lie beneath their replacements.
 _NEVER_RUN = {"serialize_to_request", "get_auth_instance", "add_auth", "_send", "send", "urlopen", "ConnectionCls"}
+# The driver leaves these out too. Monitors wrap them for their inner spans, so only a mock of them is an obstacle.
+_OF_HTTP = [*((pool, name) for pool in (botocore.awsrequest.AWSHTTPConnectionPool, botocore.awsrequest.AWSHTTPSConnectionPool)
+              for name in ("_make_request", "_get_conn")),
+            (botocore.awsrequest.AWSHTTPConnection, "request"), (botocore.awsrequest.AWSHTTPSConnection, "request"),
+            (urllib3.connection.HTTPConnection, "request"), (urllib3.connection.HTTPConnection, "getresponse"),
+            (http.client.HTTPConnection, "send"), (http.client.HTTPConnection, "getresponse")]
 _watched_lower = operator.attrgetter(*_LOWER)
 # The emitter replaces its _lookup_cache whenever a handler comes or goes.
 _watched = operator.attrgetter("meta.events._emitter._lookup_cache", "_request_signer._credentials", "__class__._make_api_call",
@@ -66,6 +75,18 @@ _HISTORY = botocore.history.get_global_history_recorder()
 _SUCCESS = SimpleNamespace(status_code=200, headers={})
 
 
+def _methods_of_http() -> list[Any]:
+    return [getattr(owner, name, None) for owner, name in _OF_HTTP]
+
+
+def mocked_method_of_http() -> str | None:
+    """Returns the name of one that unittest.mock has replaced. With `autospec` it is a function, with the mock's assertions."""
+    for (_, name), method in zip(_OF_HTTP, _methods_of_http()):
+        if hasattr(method, "assert_called_with"):
+            return name
+    return None
+
+
 class Watch:
     """Notices cheaply that a client's hooks may have changed."""
 
@@ -73,7 +94,7 @@ class Watch:
         self._client = client
         self._objects, self._methods = _watched(client) + _watched_lower(botocore), _watched_in_objects(client)
         self._kinds, self._records = [*map(type, self._objects + self._methods)], _HISTORY._enabled
-        self._converters = [dict(each) for each in _CONVERTERS]
+        self._converters, self._of_http = [dict(each) for each in _CONVERTERS], _methods_of_http()
 
     def changed(self) -> bool:
         try:
@@ -82,7 +103,8 @@ class Watch:
             return True
         # A wrapper of the library wrapt is made anew at each access, and claims to equal its function. Only its type shows it.
         return (objects[0] is not self._objects[0] or objects != self._objects or methods != self._methods
-                or [*map(type, objects + methods)] != self._kinds or _HISTORY._enabled != self._records or _CONVERTERS != self._converters)
+                or [*map(type, objects + methods)] != self._kinds or _HISTORY._enabled != self._records or _CONVERTERS != self._converters
+                or _methods_of_http() != self._of_http)
 
 
 class Hook(NamedTuple):

@@ -11,6 +11,7 @@ from unittest import mock
 from support import CLOSE, KEY, DriverTest, add, answer, boto3, fast, get, node, outcome, refusal, sdk, session
 import botocore.client
 import botocore.endpoint
+import botocore.exceptions
 import botocore.history
 import botocore.stub
 from boto3.dynamodb.conditions import Attr, ConditionExpressionBuilder, Key
@@ -209,6 +210,27 @@ class Hooks(DriverTest):
         self.assertEqual(get(hooked(db, "before-send", answer_itself))["Item"], {})
         wrapped._make_api_call = lambda *_: "wrapped"
         self.assertEqual((get(accelerate(wrapped, skip_hooks=names)), self.server.requests), ("wrapped", []))
+
+    def test_mocks_of_the_layers_of_http_run(self):
+        db = fast(self.server)
+        for method in ("urllib3.HTTPConnectionPool._make_request", "urllib3.HTTPConnectionPool._get_conn",
+                       "urllib3.connection.HTTPConnection.request", "botocore.awsrequest.AWSHTTPConnection.request",
+                       "urllib3.connection.HTTPConnection.getresponse", "http.client.HTTPConnection.getresponse",
+                       "http.client.HTTPConnection.send"):
+            for autospec in (None, True):
+                with self.subTest(method, autospec=autospec), mock.patch(method, autospec=autospec, side_effect=ConnectionResetError):
+                    self.assertRaises(botocore.exceptions.ConnectionClosedError, get, db)
+                    self.assertRegex(status(db).reason, f"mocked .*{method.rpartition('.')[2]}")
+                self.assertTrue(status(db).accelerated)
+
+    def test_status_tells_that_the_end_of_a_patch_has_removed_the_driver(self):
+        patched, assigned = sdk(self.server), sdk(self.server)
+        with mock.patch.object(patched, "_make_api_call"):
+            accelerate(patched)
+        original = assigned._make_api_call
+        accelerate(assigned)._make_api_call = original
+        for db in (patched, assigned):
+            self.assertRegex(status(db).reason or "", "removed the driver")
 
     def test_a_mocked_client_stays_as_it_is(self):
         real = sdk(self.server, "resource")
