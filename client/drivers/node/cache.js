@@ -177,9 +177,8 @@ class Cache {
     }
   }
 
-  /** Runs any call, from the cache if it may. @param {Call} call @param {Route} route @returns {Promise<Json>} */
-  run(call, route) {
-    if (call.id) return this.around(call.parameters, () => call.run(route));
+  /** Runs any read, from the cache if it may. @param {Call} call @param {Route} route @returns {Promise<Json>} */
+  read(call, route) {
     const { TableName, Key, ConsistentRead, ProjectionExpression, ExpressionAttributeNames, ReturnConsumedCapacity = 'NONE' } = call.parameters;
     const table = this.#tables.get(TableName);
     const whole = ProjectionExpression === undefined && !ExpressionAttributeNames && ReturnConsumedCapacity === 'NONE';

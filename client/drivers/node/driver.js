@@ -35,14 +35,17 @@ class Driver {
   #warned = new Set();
   #client;
   #settings;
+  #innerDriver;
   #changes;
   #hooks;
   #link;
 
-  /** With `required`, it throws before it changes the client. @param {Json} client @param {Settings} settings */
-  constructor(client, settings) {
+  /** With `required`, it throws before it changes the client. @param {Json} client @param {Settings} settings
+   * @param {() => Driver | undefined} innerDriver That of a document client's inner client, which may get one later. */
+  constructor(client, settings, innerDriver) {
     this.#client = client;
     this.#settings = settings;
+    this.#innerDriver = innerDriver;
     this.#changes = changesOf(client.middlewareStack);
     this.#hooks = new Hooks(client, this.#changes.count, settings.skipMiddleware);
     this.#link = new Link(client, this.#hooks, settings);
@@ -141,7 +144,7 @@ class Driver {
       const current = credentials === this.#client.config.credentials ? route : await link.refresh();
       const change = draft.changeIn(built.request) ?? link.changeIn(plan.context);
       if (current && !change) return this.#send(order, current, parameters, body, { ...order.headers, ...draft.added });
-      if (change) plan.hooks.obstacle ??= `its middleware changes the request's ${change}`;
+      if (change) plan.hooks.noteChange(change, hooks);
       return this.#handOver(order, plan.layout.afterRequest, built);
     })({ ...args, request: draft.request });
   }
@@ -151,7 +154,8 @@ class Driver {
   #send({ link, plan, signal }, route, parameters, body, headers) {
     const call = new Call(link, plan, parameters, body, signal, headers);
     this.#calls.accelerated += 1;
-    return (this.cache ? this.cache.run(call, route) : call.run(route)).then((output) => {
+    const running = call.id ? this.#write(parameters, () => call.run(route)) : this.cache?.read(call, route) ?? call.run(route);
+    return running.then((output) => {
       if (call.answer?.bundled) this.#calls.bundled += 1;
       return { output, response: { statusCode: output.$metadata.httpStatusCode, headers: call.answer?.headers ?? {} } };
     }, (error) => {
@@ -169,7 +173,15 @@ class Driver {
   async #bySdk({ writes }, handler, args) {
     this.#report();
     this.#calls.sdk += 1;
-    return this.cache && writes ? this.cache.around(undefined, () => handler(args)) : handler(args);
+    return writes ? this.#write(undefined, () => handler(args)) : handler(args);
+  }
+
+  /** A document client's write is also its inner client's, so it evicts from both caches.
+   * @param {Json | undefined} parameters @param {() => Promise<Json>} write @returns {Promise<Json>} */
+  #write(parameters, write) {
+    const inner = this.#innerDriver();
+    const run = inner ? () => inner.#write(parameters, write) : write;
+    return this.cache ? this.cache.around(parameters, run) : run();
   }
 
   /** @param {Kind} kind @param {Json} args @param {(args: Json, headers?: Headers) => Promise<Json>} run */
@@ -203,7 +215,8 @@ class Driver {
   #report() {
     if (!this.#obstacle) return;
     const message = `This DynamoDB client is not accelerated: ${this.#obstacle}`;
-    if (this.#settings.required) throw new NotAcceleratedError(message);
+    const isTolerated = !this.#link.obstacle && this.#hooks.isTolerated;
+    if (this.#settings.required && !isTolerated) throw new NotAcceleratedError(message);
     this.#warnOnce('FASTPATH_NOT_ACCELERATED', message);
   }
 

@@ -12,7 +12,7 @@ export interface Options {
   bundles?: boolean;
   /** The most accelerated calls at a time. A further one fails with `TooManyCallsError`. The default is 1,000,000. */
   maxPending?: number;
-  /** The names of middleware that accelerated calls leave out. */
+  /** The names of middleware that the program accepts. It still runs, and `required` only warns if the SDK must serve for it. */
   skipMiddleware?: readonly string[];
   /** Runs at the start of each call. The function that it returns runs at the end. */
   trace?: (call: TracedCall) => ((outcome: Outcome) => void) | void;

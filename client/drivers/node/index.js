@@ -7,13 +7,14 @@ const { checkedOptions } = require('./options');
 const { warn } = require('./runtime');
 
 /** @import * as api from './index.d.ts' */
+/** @import { Settings } from './options' */
 
 const MOCK = "it is no client of AWS's SDK, and was taken for a test's mock";
 
 /** By the stack of middleware, which document clients take from their inner client. @type {WeakMap<object, Driver>} */
 const drivers = new WeakMap();
-/** The clients that `accelerate` has changed. @type {WeakSet<object>} */
-const changed = new WeakSet();
+/** The real clients that `accelerate` has returned. @type {WeakSet<object>} */
+const returned = new WeakSet();
 let hasMetMock = false;
 
 /** @param {any} client */
@@ -28,6 +29,14 @@ function isMistake(client) {
   return Object(client) !== client || client instanceof Promise || isOfSdk2 || (typeof service === 'string' && service !== 'DynamoDB');
 }
 
+/** A plain client keeps its stack. A document client gets a view of its inner client's. @param {api.Client} client @param {Settings} settings */
+function addDriver(client, settings) {
+  const stack = client.middlewareStack;
+  /** @type {Driver} */
+  const driver = new Driver(client, settings, () => (drivers.get(stack) === driver ? undefined : drivers.get(stack)));
+  drivers.set(client.middlewareStack, driver);
+}
+
 /** @type {typeof api.accelerate} */
 function accelerate(client, options) {
   if (isMistake(client)) throw new TypeError("accelerate() takes a DynamoDB client or document client of AWS's SDK 3");
@@ -35,10 +44,9 @@ function accelerate(client, options) {
   if (!isReal(client)) {
     if (!hasMetMock) warn(`This DynamoDB client is not accelerated: ${MOCK}`, 'FASTPATH_NOT_ACCELERATED');
     hasMetMock = true;
-  } else if (!changed.has(client)) {
-    const driver = new Driver(client, settings);
-    drivers.set(client.middlewareStack, driver);
-    changed.add(client);
+  } else if (!returned.has(client)) {
+    if (options || !drivers.has(client.middlewareStack)) addDriver(client, settings);
+    returned.add(client);
   } else if (options) {
     throw new TypeError('this client is already accelerated, so its options cannot change');
   }

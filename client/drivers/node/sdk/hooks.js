@@ -36,7 +36,7 @@ const KNOWN = new Set([
 ]);
 /** They are slow, and put their results into the call's context. */
 const RESOLVERS = new Set(['httpAuthSchemeMiddleware', 'endpointV2Middleware']);
-/** These hooks on the request need no resolver. Of all others with a name, released programs expect that they keep the SDK. */
+/** These hooks on the request need no resolver. Of all others with a name, released programs expect that they keep the SDK, unless accepted. */
 const MONITORS = new Set(['XRaySDKInstrumentation', 'addPowertoolsToUserAgent']);
 /** The SDK adds one of these last, with this in its source. Middleware that overrides the SDK's under the same name stands behind them. */
 const LAST = new Map([['recursionDetectionMiddleware', /process\.env/], ['getUserAgentMiddleware', /defaultUserAgentProvider/]]);
@@ -68,6 +68,8 @@ function sampleOf(command) {
 class Hooks {
   /** Why the middleware keeps the client from being accelerated. Once set, it stays. @type {string | undefined} */
   obstacle;
+  /** The obstacle lies in middleware that the program has accepted, so `required` only warns of it. */
+  isTolerated = false;
   /** @type {Map<number, Layout>} */
   #layouts = new Map();
   /** Classes of commands. @type {WeakSet<object>} */
@@ -75,24 +77,24 @@ class Hooks {
   /** The names that a command may bring, each with a digit. @type {Map<string | undefined, number>} */
   #digits;
   #stack;
-  #skipped;
+  #accepted;
 
-  /** @param {Json} client @param {number} version The count of the stack's changes. @param {readonly string[]} skipped */
-  constructor({ config, middlewareStack }, version, skipped) {
+  /** @param {Json} client @param {number} version The count of the stack's changes. @param {readonly string[]} accepted The option skipMiddleware. */
+  constructor({ config, middlewareStack }, version, accepted) {
     this.#stack = middlewareStack;
-    this.#skipped = skipped;
+    this.#accepted = accepted;
     this.version = version;
     this.entries = entriesOf(middlewareStack);
     this.stockNames = this.entries.filter(isKnown).map(({ name }) => name).join();
     this.logger = config.logger;
-    this.logs = logs(config.logger) && !skipped.includes('loggerMiddleware');
+    this.logs = logs(config.logger);
     const usual = OF_COMMANDS.filter(({ name }) => !this.entries.some((entry) => entry.name === name));
     this.#digits = new Map(usual.map(({ name }, index) => [name, index + 1]));
     try {
       this.#checkOverrides();
       this.#arrange(/** @type {Entry[]} */ (usual));
     } catch (error) {
-      this.obstacle = reasonOf(error);
+      this.#refuse(reasonOf(error), false);
     }
   }
 
@@ -119,17 +121,40 @@ class Hooks {
     if (this.obstacle || this.#examined.has(command.constructor)) return;
     this.#examined.add(command.constructor);
     const sample = sampleOf(command);
-    const unknown = sample && probe(sample, config).entries.find(({ name }) => !this.#digits.has(name));
-    if (unknown) this.obstacle = `its SDK's commands have the ${titleOf(unknown)}`;
+    for (const entry of sample ? probe(sample, config).entries : []) {
+      if (!this.#digits.has(entry.name)) this.#refuse(`its SDK's commands have the ${titleOf(entry)}`, this.#accepts(entry));
+    }
+  }
+
+  /** @param {string} part What the driver cannot send. @param {number[]} list The middleware that has seen the request. */
+  noteChange(part, list) {
+    this.#refuse(`its middleware changes the request's ${part}`, list.some((at) => this.#accepts(this.entries[at])));
+  }
+
+  /** @param {Entry | undefined} entry */
+  #accepts(entry) {
+    return Boolean(entry?.name && this.#accepted.includes(entry.name));
+  }
+
+  /** Keeps the first reason, unless only a later one must fail `required`. @param {string} reason @param {boolean} isTolerated */
+  #refuse(reason, isTolerated) {
+    if (this.obstacle && (isTolerated || !this.isTolerated)) return;
+    this.obstacle = reason;
+    this.isTolerated = isTolerated;
   }
 
   #checkOverrides() {
-    const last = this.entries.filter((entry) => isKnown(entry) && !entry.toMiddleware).at(-1);
+    const stock = this.entries.filter((entry) => isKnown(entry) && !entry.toMiddleware);
+    let last = stock.pop();
+    if (last?.name === 'loggerMiddleware' && this.#accepts(last)) { // Its replacement runs like any hook on the input.
+      this.logs = true;
+      last = stock.pop();
+    }
     const name = last?.name ?? '';
-    if (!LAST.get(name)?.test(String(last?.middleware)) && !this.#skipped.includes(name)) throw new Error(`its middleware "${name}" was replaced`);
+    if (!LAST.get(name)?.test(String(last?.middleware))) this.#refuse(`its middleware "${name}" was replaced`, this.#accepts(last));
   }
 
-  /** Throws the reason if a hook stands where the driver cannot run it. @param {Entry[]} own @returns {Layout} */
+  /** Notes an obstacle if a hook stands where the driver cannot run it. @param {Entry[]} own @returns {Layout} */
   #arrange(own) {
     const entries = [...this.entries, ...own];
     const every = orderOf(this.#stack, entries);
@@ -139,21 +164,21 @@ class Hooks {
       if (place < 0) throw new Error(`it has no ${name}`);
       return place;
     };
-    const isHook = (/** @type {number} */ at) => !isKnown(entries[at]) && !this.#skipped.includes(nameAt(at));
-    const refuse = (/** @type {number | undefined} */ at, /** @type {string} */ deed) => {
-      if (at !== undefined) throw new Error(`its ${titleOf(entries[at])} ${deed}`);
+    const isHook = (/** @type {number} */ at) => !isKnown(entries[at]);
+    const refuse = (/** @type {number[]} */ list, /** @type {string} */ deed) => {
+      for (const at of list.filter(isHook)) this.#refuse(`its ${titleOf(entries[at])} ${deed}`, this.#accepts(entries[at]));
     };
     const [serializer, retry] = [placeOf('serializerMiddleware'), placeOf('retryMiddleware')];
     const [early, middle, late] = [every.slice(0, serializer), every.slice(serializer + 1, retry), every.slice(retry)];
     placeOf('recursionDetectionMiddleware');
-    refuse(late.find(isHook), 'runs for each try');
-    refuse(early.slice(placeOf('httpAuthSchemeMiddleware')).find(isHook), 'takes part in choosing the endpoint');
-    refuse(middle.find((at) => isHook(at) && nameAt(at) && !MONITORS.has(nameAt(at))), 'works on the HTTP request');
+    refuse(late, 'runs for each try');
+    refuse(early.slice(placeOf('httpAuthSchemeMiddleware')), 'takes part in choosing the endpoint');
+    refuse(middle.filter((at) => nameAt(at) && !MONITORS.has(nameAt(at)) && !this.#accepts(entries[at])), 'works on the HTTP request');
 
     const resolves = middle.some((at) => isHook(at) && !MONITORS.has(nameAt(at)));
     const runs = (/** @type {number} */ at) => {
       const name = nameAt(at);
-      if (!KNOWN.has(name)) return isHook(at);
+      if (!KNOWN.has(name)) return true;
       if (RESOLVERS.has(name)) return resolves;
       return name === 'loggerMiddleware' ? this.logs : !/^(?:getUserAgent|recursionDetection)/.test(name);
     };

@@ -181,6 +181,36 @@ it('document clients follow their inner client, whether they are older or newer'
   assert.deepEqual(await Promise.all([client, older, newer, own].map(async (db) => (await counts(db)).accelerated)), [2, 2, 2, 1]);
 });
 
+it("without options, accelerate() leaves a document client its inner client's", async (test) => {
+  const client = accelerate(new DynamoDB((await gateway(test)).config), { required: true, cache: { things: { maxAgeMs: 1e6 } } });
+  const db = accelerate(DynamoDBDocument.from(client));
+  for (const operation of ['get', 'get', 'delete', 'get']) await db[operation](get('a'));
+  for (const each of [client, db]) assert.deepEqual(await counts(each), { accelerated: 4, bundled: 0, cached: 1, sdk: 0 });
+  assert.throws(() => accelerate(db, {}), /already accelerated/);
+  db.middlewareStack.add((next) => next, { step: 'deserialize' });
+  await assert.rejects(db.get(get('a')), NotAcceleratedError);
+});
+
+const CACHED = { cache: { things: { maxAgeMs: 1e6 } } };
+for (const [name, outerOf] of Object.entries({
+  'no options': (client) => accelerate(DynamoDBDocument.from(accelerate(client, CACHED))),
+  'its own options': (client) => accelerate(DynamoDBDocument.from(accelerate(client, CACHED)), { bundles: false }),
+  'its own cache': (client) => accelerate(DynamoDBDocument.from(accelerate(client, CACHED)), CACHED),
+  'the earlier accelerate()': (client) => [accelerate(DynamoDBDocument.from(client)), accelerate(client, CACHED)][0],
+})) {
+  it(`the writes of a document client with ${name} evict from its inner client's cache`, async (test) => {
+    const client = new DynamoDB((await gateway(test)).config);
+    const db = outerOf(client);
+    const isHit = async (S) => (await client.getItem(get({ S }))).$metadata.attempts === 0;
+    const hits = async () => [await isHit('a'), await isHit('b')];
+    await hits();
+    await db.delete(get('a'));
+    assert.deepEqual(await hits(), [false, true]);
+    await db.executeStatement({ Statement: 'x' });
+    assert.deepEqual(await hits(), [false, false]);
+  });
+}
+
 it('a stack that the program joins with another keeps the middleware of both', async (test) => {
   const [db, note] = [fast((await gateway(test)).config), test.mock.fn()];
   const { middlewareStack: more } = new GetCommand({});
@@ -276,13 +306,57 @@ it('calls that start together reach the endpoints of their own tenants', async (
   assert.deepEqual(fakes.map(({ calls }) => calls.map(({ input }) => input.Key.id.N)), [['0'], ['1']]);
 });
 
-it('named middleware may be skipped, and removed middleware is no obstacle', async (test) => {
-  const [db, note] = [fast((await gateway(test)).config, { skipMiddleware: ['metrics'] }), test.mock.fn()];
-  for (const name of ['metrics', 'other']) db.middlewareStack.add(noting(note), { name, step: 'deserialize' });
-  await assert.rejects(db.get(get('a')), NotAcceleratedError);
-  db.middlewareStack.remove('other');
+for (const [place, reason] of [
+  [{ name: 'stub', step: 'initialize' }],
+  [{ name: 'stub', step: 'build' }],
+  [{ name: 'loggerMiddleware', override: true }],
+  [{ name: 'stub', relation: 'after', toMiddleware: 'endpointV2Middleware' }, /"stub" takes part/],
+  [{ name: 'stub', step: 'finalizeRequest' }, /"stub" runs for each try/],
+  [{ name: 'stub', step: 'deserialize' }, /"stub" runs for each try/],
+  [{ name: 'getUserAgentMiddleware', step: 'build', priority: 'low', override: true }, /was replaced/],
+]) {
+  it(`skipMiddleware bypasses no mock at ${Object.values(place)}, and ${reason ? 'the SDK' : 'the driver'} serves`, async (test) => {
+    const [fake, warnings] = [await gateway(test), warningsOf(test)];
+    const db = slow(fake.config);
+    const stub = (next, { commandName }) => (commandName === 'DeleteItemCommand' ? () => Promise.reject(new Error('mocked')) : next);
+    db.middlewareStack[place.relation ? 'addRelativeTo' : 'add'](stub, place);
+    accelerate(db, { required: true, skipMiddleware: [place.name] });
+    await assert.rejects(db.delete(get('a')), /mocked/);
+    assert.deepEqual(fake.calls, []);
+    if (reason) return assertFallsBack(db, reason, warnings);
+    await db.get(get('a'));
+    const { accelerated, calls } = await status(db);
+    return assert.deepEqual([accelerated, calls.accelerated, calls.sdk, warnings()], [true, 1, 0, []]);
+  });
+}
+
+it('middleware in skipMiddleware may change the request, which the SDK then sends', async (test) => {
+  const [fake, warnings] = [await gateway(test), warningsOf(test)];
+  const db = fast(fake.config, { skipMiddleware: ['tenant'] });
+  db.middlewareStack.add((next) => (args) => Object.assign(args.request.headers, { tenant: 'a' }) && next(args), { name: 'tenant', step: 'build' });
+  await assertFallsBack(db, /header tenant/, warnings);
+  assert.deepEqual(fake.calls.map(({ headers }) => headers.tenant), ['a', 'a']);
+});
+
+it('skipMiddleware silences no logger', async (test) => {
+  const info = test.mock.fn();
+  const db = fast({ ...(await gateway(test)).config, logger: { info, debug() {}, warn() {}, error() {} } }, { skipMiddleware: ['loggerMiddleware'] });
   await db.get(get('a'));
-  assert.equal(note.mock.callCount(), 0);
+  assert.deepEqual([info.mock.callCount(), (await counts(db)).accelerated], [1, 1]);
+});
+
+it('skipMiddleware excuses no other middleware, and removed middleware is no obstacle', async (test) => {
+  const [db, warnings] = [fast((await gateway(test)).config, { skipMiddleware: ['metrics'] }), warningsOf(test)];
+  db.middlewareStack.add((next) => next, { name: 'metrics', step: 'finalizeRequest' });
+  for (const step of ['build', 'deserialize']) {
+    db.middlewareStack.add((next) => next, { name: 'other', step });
+    await assert.rejects(db.get(get('a')), (error) => error instanceof NotAcceleratedError && /"other"/.test(error.message));
+    db.middlewareStack.remove('other');
+  }
+  await assertFallsBack(db, /"metrics"/, warnings);
+  db.middlewareStack.remove('metrics');
+  await db.get(get('a'));
+  assert.equal((await counts(db)).accelerated, 1);
 });
 
 it('only that call goes to the SDK which has middleware or an unknown option', async (test) => {
