@@ -159,7 +159,6 @@ fresh_tables() {
 pair_serves() {
   local table said
   "$2/fastpath-pair" wait --config "$1/pair.toml" --timeout 2 >/dev/null 2>&1 || return 1
-  ! has_sample_sales "$1" || query_postgres "$1" "$pg_database" -c "CALL fastpath_sql.wait('2 s')" 2>/dev/null || return 1
   for table in $(fresh_tables "$1"); do
     said=$("$2/fastpath" --endpoints "$(endpoints)" item scan "$table" --fresh --limit 1 --count 2>&1) || true
     [[ $said != *'is not fresh'* || $said == *'(set_aside)'* ]] || return 1

@@ -71,6 +71,9 @@ Exit RunWait(const WaitCommand& command) {
                                "on its machine, or name all daemons with --ask"));
   }
   if (!served.ok()) return Fail(served.status());
+  if (config->sql.present && command.mapping.empty() && command.position.empty()) {
+    if (exit = WaitForSqlCopies(*config, command.timeout_s); exit != kOk) return exit;
+  }
   std::printf("%s\n", LsnText(*served).c_str());
   return kOk;
 }
@@ -90,8 +93,9 @@ void AddWait(CLI::App& app, Exit& exit) {
   added->add_option("--timeout", command->timeout_s, "Seconds")
       ->check(CLI::Range(0.0, static_cast<double>(std::chrono::seconds(kWaitLimit).count())))
       ->capture_default_str();
-  added->add_option("--mapping", command->mapping,
-                    "Wait only for this mapping; default: all mappings");
+  added->add_option(
+      "--mapping", command->mapping,
+      "Wait only for this mapping; default: all mappings, and then the tables in SQL");
   added
       ->add_option("--ask", command->ask,
                    "Where daemons of the pair listen for HTTP; default: [http] of the file")

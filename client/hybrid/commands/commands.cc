@@ -1,5 +1,6 @@
 #include "client/hybrid/commands/commands.h"
 
+#include <algorithm>
 #include <cstdio>
 #include <fstream>
 #include <sstream>
@@ -46,7 +47,9 @@ std::optional<std::vector<Mapping>> ChooseMappings(const PairConfig& config,
       absl::StrAppend(&known, known.empty() ? "" : ", ", mapping.name);
     }
     if (!chosen.empty() && chosen.back().name == name) continue;
-    PrintError(absl::StrCat("there is no mapping \"", name, "\" in the file: it has ", known));
+    const bool in_sql = std::ranges::count(config.sql.tables, name) > 0;
+    PrintError(absl::StrCat("there is no mapping \"", name, "\" in the file: ",
+                            in_sql ? "name a table in SQL by --sql" : "it has " + known));
     return std::nullopt;
   }
   return chosen;

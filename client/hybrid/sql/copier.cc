@@ -43,6 +43,10 @@ SqlCopier::SqlCopier(const PairConfig& config) : fastpath_(config.fastpath), con
 
 void SqlCopier::Use(const PairConfig::Sql& config) {
   const std::lock_guard lock(mutex_);
+  if (config_.present && !config.present) {
+    spdlog::warn(
+        "sql_copies_left reason=\"the file has lost [sql], so the views get old, and then fail\"");
+  }
   if (config.url != config_.url || config.present != config_.present) states_.clear();
   config_ = config;
 }

@@ -6,6 +6,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/sql/row.h"
 #include "client/hybrid/sql/schema.h"
@@ -16,7 +17,8 @@ namespace fastpath::hybrid {
 namespace {
 
 constexpr char kBeginSqlCopies[] =
-    "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL idle_in_transaction_session_timeout = '10s'; ";
+    "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL idle_in_transaction_session_timeout = '10s'; "
+    "SET CONSTRAINTS ALL IMMEDIATE; ";  // An error at the commit would not name its table.
 constexpr char kSqlCopiesLock[] = "(x'667073716c'::bigint)";  // Never-change: "fpsql".
 
 // One statement, so that it shows one moment also without the lock.
@@ -25,9 +27,11 @@ SELECT m.format, m.cluster, m.error,
   (1000 * extract(epoch FROM clock_timestamp() - m.current_at))::bigint,
   c.name, c.state, c.error, c.journal, c.positions, encode(c.cleared_to, 'hex'),
   encode(c.scan_after, 'hex'), c.items_copied,
-  to_regclass('fastpath_rows.' || quote_ident(c.relation)) IS NOT NULL,
-  to_regclass('fastpath_sql.' || quote_ident(c.relation)) IS NOT NULL
-FROM fastpath_rows."$moment" m LEFT JOIN fastpath_rows."$copies" c ON true ORDER BY c.name
+  r.oid IS NOT NULL, to_regclass('fastpath_sql.' || quote_ident(c.relation)) IS NOT NULL,
+  r.oid = c.rows_oid, $has_guard
+FROM fastpath_rows."$moment" m FULL JOIN fastpath_rows."$copies" c ON true,
+  to_regclass('fastpath_rows.' || quote_ident(c.relation)) AS r (oid)
+ORDER BY c.name
 )sql";
 
 // positions := (shard " " sequence " " witness " ")*
@@ -57,12 +61,16 @@ SqlCopy SqlCopyInRow(const Rows& rows, int row) {
                .state = text(5),
                .error = text(6),
                .cleared_to = absl::HexStringToBytes(text(9)),
-               .items_copied = NumberOf<uint64_t>(text(11)),
-               .has_view = rows.truth(row, 12) && rows.truth(row, 13)};
+               .items_copied = NumberOf<uint64_t>(text(11))};
   copy.journal.positions = PositionsOfText(text(8), copy.journal.space);
   if (!rows.null(row, 10)) copy.scan_after = absl::HexStringToBytes(text(10));
   if (copy.begun() && copy.journal.positions.empty()) copy.StartOver("its positions are damaged");
-  if (copy.begun() && !rows.truth(row, 12)) copy.StartOver("its table in PostgreSQL was dropped");
+  const bool same_rows = rows.truth(row, 14) && rows.truth(row, 15) && !rows.null(row, 0);
+  if (!same_rows && (copy.begun() || !copy.cleared_to.empty())) {
+    copy.StartOver("its table in PostgreSQL was restored, dropped, or left without its trigger");
+  }
+  copy.has_rows = rows.truth(row, 12);
+  copy.has_view = rows.truth(row, 13) && rows.truth(row, 15);
   return copy;
 }
 
@@ -80,7 +88,7 @@ SqlCopy* SqlCopies::Find(const std::string& name) {
 }
 
 absl::Status SqlCopies::CheckCluster(const std::string& id) const {
-  if (cluster.empty() || cluster == id) return absl::OkStatus();
+  if (all.empty() || cluster.empty() || cluster == id) return absl::OkStatus();
   return absl::FailedPreconditionError(absl::StrCat(
       "the tables in SQL are from the cluster ", cluster, ", but the endpoints lead to ", id,
       ". If that one has taken its place, as after a recovery, run `fastpath-pair backfill --sql "
@@ -93,8 +101,9 @@ absl::StatusOr<Postgres> ConnectForSql(const PairConfig::Sql& config, const std:
                                                          .stop_token = stop,
                                                          .leaves_read_only_server = true});
   if (!postgres.ok()) return postgres;
-  const absl::StatusOr<Rows> encoding =
-      postgres->Query("SET search_path = pg_catalog; SHOW server_encoding", "read the encoding");
+  const absl::StatusOr<Rows> encoding = postgres->Query(
+      absl::StrCat(kPassSqlGuards, "SET search_path = pg_catalog; SHOW server_encoding"),
+      "read the encoding");
   if (!encoding.ok()) return encoding.status();
   if (encoding->text(0, 0) == "UTF8") return postgres;
   return absl::FailedPreconditionError(absl::StrCat(
@@ -125,21 +134,30 @@ absl::Status LockSqlCopies(Postgres& postgres) {
 
 absl::StatusOr<SqlCopies> ReadSqlCopies(Postgres& postgres) {
   const std::string trying = "read the state of the tables in SQL";
+  const std::string moment = "to_regclass('fastpath_rows.\"$moment\"')";
   const absl::StatusOr<Rows> schema =
-      postgres.Query("SELECT to_regclass('fastpath_rows.\"$moment\"')", trying);
+      postgres.Query(absl::StrCat("SELECT ", moment, ", to_regclass('fastpath_sql.status'), ",
+                                  HasSqlGuard(moment)),
+                     trying);
   if (!schema.ok()) return schema.status();
   if (schema->null(0, 0)) return SqlCopies();
-  const absl::StatusOr<Rows> rows = postgres.Query(kSqlCopiesQuery, trying);
-  if (!rows.ok()) return rows.status();
-  if (rows->size() == 0 || NumberOf<int>(rows->text(0, 0)) != kSqlCopyFormat) {
+  if (!schema->truth(0, 2)) {
     return absl::FailedPreconditionError(
-        absl::StrCat("fastpath_rows.\"$moment\" is empty, or from a newer release (PostgreSQL at ",
-                     postgres.where(), ")"));
+        absl::StrCat("the schema fastpath_rows is being restored (PostgreSQL at ", postgres.where(),
+                     "). If that has ended, run: ", SqlToGuard("fastpath_rows.\"$moment\"")));
   }
-  SqlCopies copies{.cluster = std::string(rows->text(0, 1)),
+  const absl::StatusOr<Rows> rows = postgres.Query(
+      absl::StrReplaceAll(kSqlCopiesQuery, {{"$has_guard", HasSqlGuard("r.oid")}}), trying);
+  if (!rows.ok()) return rows.status();
+  if (rows->size() == 0) return SqlCopies();  // A dump without data has been restored.
+  if (NumberOf<int>(rows->text(0, 0)) > kSqlCopyFormat) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        "the schema fastpath_rows is from a newer release (PostgreSQL at ", postgres.where(), ")"));
+  }
+  SqlCopies copies{.has_schema = !schema->null(0, 1) && !rows->null(0, 0),
+                   .cluster = std::string(rows->text(0, 1)),
                    .error = std::string(rows->text(0, 2)),
-                   .age = std::chrono::milliseconds(NumberOf<uint64_t>(rows->text(0, 3))),
-                   .all = {}};
+                   .age = std::chrono::milliseconds(NumberOf<uint64_t>(rows->text(0, 3)))};
   for (int row = 0; row < rows->size() && !rows->null(row, 4); ++row) {
     copies.all.push_back(SqlCopyInRow(*rows, row));
   }
@@ -148,15 +166,17 @@ absl::StatusOr<SqlCopies> ReadSqlCopies(Postgres& postgres) {
 
 std::string SqlToSave(const Postgres& postgres, const SqlCopy& copy) {
   return absl::StrCat(
-      "INSERT INTO fastpath_rows.\"$copies\" AS known VALUES (", postgres.Quote(copy.name()), ", ",
+      "INSERT INTO fastpath_rows.\"$copies\" VALUES (", postgres.Quote(copy.name()), ", ",
       postgres.Quote(RelationOf(copy.name())), ", ", postgres.Quote(copy.state), ", ",
       copy.error.empty() ? "NULL" : postgres.Quote(Printable(copy.error)), ", ", copy.journal.space,
       ", ", postgres.Quote(TextOfPositions(copy.journal.positions)), ", ",
       ByteaLiteral(copy.cleared_to), ", ",
       copy.scan_after ? ByteaLiteral(*copy.scan_after) : "NULL", ", ", copy.items_copied,
-      ") ON CONFLICT (name) DO UPDATE SET (state, error, journal, positions, cleared_to, "
-      "scan_after, items_copied) = (excluded.state, excluded.error, excluded.journal, "
-      "excluded.positions, excluded.cleared_to, excluded.scan_after, excluded.items_copied);");
+      ", to_regclass(", postgres.Quote(RowsOf(copy.name())),
+      ")) ON CONFLICT (name) DO UPDATE SET (state, error, journal, positions, cleared_to, "
+      "scan_after, items_copied, rows_oid) = (excluded.state, excluded.error, excluded.journal, "
+      "excluded.positions, excluded.cleared_to, excluded.scan_after, excluded.items_copied, "
+      "excluded.rows_oid);");
 }
 
 }  // namespace fastpath::hybrid

@@ -42,8 +42,9 @@ struct SqlCopy {
   // The key parts at which the scan goes on. Empty: at its start. Nothing: it has ended.
   std::optional<std::string> scan_after = {};
   uint64_t items_copied = 0;
-  // These two are not stored.
-  bool has_view = false;  // With its rows beneath it.
+  // These are not stored.
+  bool has_rows = false;
+  bool has_view = false;  // With its rows beneath it, and their guard.
   bool started_over = false;
 
   const std::string& name() const { return journal.table; }
@@ -53,10 +54,11 @@ struct SqlCopy {
 };
 
 struct SqlCopies {
-  std::string cluster;  // The id of the cluster that the rows are from. Empty: there is no schema.
-  std::string error;    // Of the last round, if it failed.
+  bool has_schema = false;
+  std::string cluster = {};          // The id of the cluster that the rows are from.
+  std::string error = {};            // Of the last round, if it failed.
   std::chrono::milliseconds age{0};  // Of the live copies.
-  std::vector<SqlCopy> all;          // By name.
+  std::vector<SqlCopy> all = {};     // By name.
 
   SqlCopy* Find(const std::string& name);
   // FailedPrecondition: the rows are from another cluster than this one.

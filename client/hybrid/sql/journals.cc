@@ -31,7 +31,8 @@ absl::Status NoteJournalFailure(Journal& journal, const client::Failure& failure
   if (!client::internal::IsSureGap(failure) && code != api::OTHER_HISTORY && code != api::INVALID &&
       code != api::STREAM_NOT_FOUND && code != api::TABLE_NOT_FOUND) {
     const absl::Status status = ToStatus(failure, "read the journal of " + journal.table);
-    return code == api::ACCESS_DENIED ? absl::PermissionDeniedError(status.message()) : status;
+    journal.denied = code == api::ACCESS_DENIED;
+    return journal.denied ? absl::PermissionDeniedError(status.message()) : status;
   }
   if (journal.lost.empty()) journal.lost = failure.message;
   return absl::OkStatus();

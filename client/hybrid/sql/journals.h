@@ -26,6 +26,7 @@ struct Journal {
   uint32_t space = 0;
   ShardPositions positions = {};  // Together their shards have each bucket once.
   std::string lost = {};          // The reason.
+  bool denied = false;            // The access key may not read it.
   uint64_t backlog = 0;           // After FindCut: about so many records follow the positions.
 };
 using Journals = std::vector<Journal*>;

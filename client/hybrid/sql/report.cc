@@ -40,8 +40,9 @@ SqlReport ReadSqlReport(client::Client& client, const PairConfig::Sql& config) {
   if (report.problem.empty()) report.problem = report.copies.error;
   if (report.problem.empty() && !report.copies.all.empty() &&
       report.copies.age > kUnrenewedIsSuspect) {
-    report.problem = absl::StrCat("no daemon has renewed them for ",
-                                  report.copies.age / std::chrono::seconds(1), " s");
+    report.problem =
+        absl::StrCat("no daemon has renewed them for ", report.copies.age / std::chrono::seconds(1),
+                     " s: none runs, or a lock in fastpath_rows holds it up");
   }
   for (const std::string& table : config.tables) {
     if (report.copies.Find(table) != nullptr) continue;

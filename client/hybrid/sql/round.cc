@@ -21,6 +21,7 @@ namespace {
 // A round is short, since its transaction delays the snapshots of the mappings' copies.
 constexpr std::chrono::milliseconds kFillSlice{500};
 constexpr std::chrono::seconds kReplaySlice{3};
+constexpr std::chrono::seconds kScanDeadline{2};
 constexpr std::chrono::seconds kKeepLockEvery{2};
 constexpr std::chrono::seconds kRefusalLasts{5};
 constexpr Backoff<std::chrono::milliseconds> kCutPauses{std::chrono::milliseconds(3),
@@ -72,13 +73,16 @@ absl::Status SqlRound::Serve(const std::vector<std::string>& tables) {
     if (copy.begun()) followed.push_back(&copy);
   }
   // The cut must come after the scans, so that it includes all that they have read.
-  const absl::Status status = Follow(std::move(followed));
+  const absl::Status status = Follow(followed);
+  for (const SqlCopy* const copy : followed) {
+    if (copy->journal.denied && !absl::IsAborted(status)) return Blame(*copy, status);
+  }
   return status.ok() ? Commit(before) : status;
 }
 
 absl::Status SqlRound::AddCopies(const std::vector<std::string>& tables) {
-  if (copies_.cluster.empty()) {
-    if (absl::Status made = CreateSqlSchema(postgres_, session_.cluster); !made.ok()) return made;
+  if (!copies_.has_schema) {
+    if (absl::Status made = CreateSqlSchema(postgres_); !made.ok()) return made;
   }
   size_t added = 0;
   for (const std::string& table : tables) {
@@ -92,6 +96,7 @@ absl::Status SqlRound::AddCopies(const std::vector<std::string>& tables) {
 bool SqlRound::IsLeftOut(SqlCopy& copy) {
   const auto found = session_.refused.find(copy.name());
   if (found == session_.refused.end() || Clock::now() >= found->second.until) return false;
+  if (found->second.saved && copy.state != copy_state::kFailed && !copy.started_over) return false;
   copy.state = copy_state::kFailed;
   copy.error = found->second.error;
   return true;
@@ -101,15 +106,16 @@ absl::Status SqlRound::Fill(SqlCopy& copy, Clock::time_point until) {
   if (absl::Status kept = KeepLock(); !kept.ok()) return kept;
   const client::Result<api::Table> table = session_.client.DescribeTable(copy.name()).Wait();
   if (CannotBeRead(table)) {
-    copy = {.journal = {.table = copy.name()},
-            .state = copy_state::kMissing,
-            .error = "Fastpath has no table of this name"};
+    copy = {
+        .journal = {.table = copy.name()},
+        .state = copy_state::kMissing,
+        .error = absl::StrCat("Fastpath has no table of this name. To give it up, take it out ",
+                              "of the file, and run `fastpath-pair drop --sql ", copy.name(), "`")};
     return absl::OkStatus();
   }
   if (!table.ok()) {
     const absl::Status status = ToStatus(table.failure(), "describe the table " + copy.name());
-    const bool lasts = table.code() == api::ACCESS_DENIED && !copy.begun();
-    return lasts ? Refuse(copy, status, Words(status)) : status;
+    return table.code() == api::ACCESS_DENIED ? Refuse(copy, status, Words(status)) : status;
   }
   if (copy.state != copy_state::kCopying) copy.error.clear();
   copy.state = copy_state::kCopying;
@@ -158,7 +164,6 @@ absl::Status SqlRound::Begin(SqlCopy& copy, const api::Table& table, Clock::time
     }
     Journal journal{.table = copy.name(), .space = table.journal().space()};
     const absl::Status ends = BeginAtEnds(session_.client, journal);
-    if (absl::IsPermissionDenied(ends)) return Refuse(copy, ends, Words(ends));
     if (!ends.ok() || !journal.lost.empty()) return ends;
     copy = {.journal = std::move(journal), .error = copy.error, .scan_after = ""};
     spdlog::info("sql_copy_begins table={}", copy.name());
@@ -169,17 +174,22 @@ absl::Status SqlRound::Begin(SqlCopy& copy, const api::Table& table, Clock::time
 
 // Fastpath reads the next page while PostgreSQL writes this one.
 absl::Status SqlRound::Scan(SqlCopy& copy, const api::Table& table, Clock::time_point until) {
-  has_more_ = true;
+  has_more_ |= Clock::now() >= until;
   if (Clock::now() >= until) return absl::OkStatus();
   const auto ask = [&] {
-    const auto from = client::ScanOptions().StartAfter(KeyOfParts(copy.name(), *copy.scan_after));
+    auto from = client::ScanOptions().StartAfter(KeyOfParts(copy.name(), *copy.scan_after));
+    from.Deadline(kScanDeadline);
     return Launch(session_.client.Scan(copy.name(), from));
   };
   for (Pending<client::Page> next = ask(); next.valid();) {
     const client::Result<client::Page> page = next.get();
-    if (!page.ok()) return ToStatus(page.failure(), "scan the table " + copy.name());
+    if (!page.ok()) {  // A budget may throttle it. The other tables go on.
+      copy.error = Words(ToStatus(page.failure(), "scan the table " + copy.name()));
+      return absl::OkStatus();
+    }
     copy.scan_after = page->last_key ? std::optional(PartsOfKey(*page->last_key)) : std::nullopt;
     if (copy.scan_after && Clock::now() < until) next = ask();
+    has_more_ = true;
     copy.items_copied += page->items.size();
     if (absl::Status written = WritePage(copy, table, *page); !written.ok()) return written;
   }
@@ -260,7 +270,8 @@ absl::Status SqlRound::Commit(const std::map<std::string, std::string>& before) 
     if (known == before.end() || known->second != save) sql += save;
   }
   const absl::StatusOr<Rows> committed = postgres_.Query(
-      sql + "UPDATE fastpath_rows.\"$moment\" SET current_at = now(), error = NULL; COMMIT",
+      absl::StrCat(sql, "UPDATE fastpath_rows.\"$moment\" SET current_at = now(), error = NULL, ",
+                   "cluster = ", postgres_.Quote(session_.cluster), "; COMMIT"),
       "commit the tables in SQL");
   if (!committed.ok()) return committed.status();
   session_.witnesses_hold = true;
@@ -268,6 +279,7 @@ absl::Status SqlRound::Commit(const std::map<std::string, std::string>& before) 
     const SqlCopy* const copy = copies_.Find(each.first);
     return copy == nullptr || copy->state != copy_state::kFailed;
   });
+  for (auto& [table, refusal] : session_.refused) refusal.saved = true;
   copies_.age = std::chrono::duration_cast<std::chrono::milliseconds>(Clock::now() - began_);
   copies_.error.clear();
   return absl::OkStatus();
@@ -293,6 +305,8 @@ absl::Status SqlRound::Write(const SqlCopy& copy, RowBatch& batch) {
 
 // PostgreSQL's message may quote an item, and more roles may read the status than the table.
 absl::Status SqlRound::Blame(const SqlCopy& copy, const absl::Status& status) {
+  if (absl::IsPermissionDenied(status) || absl::IsNotFound(status))
+    return Refuse(copy, status, Words(status));
   const std::string state = SqlState(status);
   if (!IsAboutOneTable(state)) return status;
   return Refuse(copy, status,
@@ -307,7 +321,7 @@ absl::Status SqlRound::Refuse(const SqlCopy& copy, const absl::Status& status,
   if (known.error != error) {
     spdlog::error("sql_copy_failed table={} reason={}", copy.name(), InQuotes(Words(status)));
   }
-  known = {error, Clock::now() + kRefusalLasts};
+  known = {.error = error, .until = Clock::now() + kRefusalLasts};
   return absl::AbortedError(status.message());
 }
 

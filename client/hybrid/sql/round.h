@@ -24,6 +24,7 @@ struct SqlSession {
   struct Refusal {
     std::string error;
     std::chrono::steady_clock::time_point until;
+    bool saved = false;  // The state says "failed", until somebody asks for a new copy.
   };
 
   Postgres postgres;

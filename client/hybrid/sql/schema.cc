@@ -15,22 +15,35 @@ DO $$ BEGIN
 END $$;
 )sql";
 
-// "$moment" has one row, so an idle round writes only that. copies.h explains "$copies".
+// "$moment" has one row, so an idle round writes only that. copies.h explains "$copies". A dump may
+// bring back the state without its rows, or beside others. So the state counts only for the table
+// with the oid that it names, and the daemon copies a restored one again.
 constexpr char kSqlStateTables[] = R"sql(
-CREATE TABLE fastpath_rows."$moment" (
+CREATE TABLE IF NOT EXISTS fastpath_rows."$moment" (
   format integer PRIMARY KEY, cluster text NOT NULL, current_at timestamptz, error text);
-CREATE TABLE fastpath_rows."$copies" (
+CREATE TABLE IF NOT EXISTS fastpath_rows."$copies" (
   name text PRIMARY KEY, relation text NOT NULL UNIQUE, state text NOT NULL, error text,
   journal bigint NOT NULL, positions text NOT NULL, cleared_to bytea NOT NULL, scan_after bytea,
-  items_copied bigint NOT NULL);
-CREATE VIEW fastpath_sql.status AS
-  SELECT c.name, c.state, CASE WHEN c.state = 'live' THEN m.current_at END AS current_at,
+  items_copied bigint NOT NULL, rows_oid oid);
+CREATE OR REPLACE VIEW fastpath_sql.status AS
+  SELECT c.name, CASE WHEN c.state = 'live' AND r.oid IS NULL THEN 'restored' ELSE c.state END AS state,
+    CASE WHEN c.state = 'live' AND r.oid IS NOT NULL THEN m.current_at END AS current_at,
     coalesce(c.error, m.error) AS error, c.relation AS view, c.items_copied
-  FROM fastpath_rows."$copies" c, fastpath_rows."$moment" m;
+  FROM fastpath_rows."$moment" m, fastpath_rows."$copies" c
+    LEFT JOIN pg_class r ON r.oid = c.rows_oid AND r.relname = c.relation::name;
+CREATE OR REPLACE FUNCTION fastpath_rows.guard() RETURNS trigger LANGUAGE plpgsql AS $$
+BEGIN
+  IF current_setting('fastpath.writes_rows', true) = 'on' THEN RETURN NULL; END IF;
+  RAISE insufficient_privilege USING
+    MESSAGE = format('only fastpath-pair may change fastpath_rows.%I', TG_TABLE_NAME),
+    HINT = 'Change the items in Fastpath. To remove a copy, run fastpath-pair drop --sql TABLE.';
+END $$;
 )sql";
 
 // The view passes the status, so that its readers need no right on that. A snapshot that lasts for
-// a whole transaction is judged by that transaction's start.
+// a whole transaction is judged by that transaction's start. The script of a dump, which is known
+// by two of its settings, ends by refreshing materialised views. An error there could undo all of
+// it.
 constexpr char kSqlReadable[] = R"sql(
 CREATE OR REPLACE FUNCTION fastpath_sql.readable(name text, known fastpath_sql.status)
 RETURNS boolean STABLE PARALLEL SAFE LANGUAGE plpgsql AS $$
@@ -39,7 +52,10 @@ DECLARE
   seen_at timestamptz := CASE WHEN current_setting('transaction_isolation') LIKE 'read %'
     THEN statement_timestamp() ELSE transaction_timestamp() END;
 BEGIN
-  IF known.current_at IS NULL THEN
+  IF known.state IN ('live', 'restored') AND current_setting('row_security') = 'off'
+      AND current_setting('check_function_bodies') = 'off' THEN
+    RETURN true;
+  ELSIF known.current_at IS NULL THEN
     RAISE object_not_in_prerequisite_state USING
       MESSAGE = format('the copy of the table %s is incomplete (%s)', name, known.state),
       DETAIL = coalesce(known.error, 'fastpath-pair has not finished it yet.'),
@@ -47,7 +63,7 @@ BEGIN
   ELSIF seen_at - known.current_at > max_lag THEN
     RAISE object_not_in_prerequisite_state USING
       MESSAGE = format('the copy of the table %s is too old: it is from %s', name, known.current_at),
-      DETAIL = coalesce(known.error, 'No fastpath-pair has renewed it since then.'),
+      DETAIL = coalesce(known.error, 'No fastpath-pair runs, or a lock in fastpath_rows holds it up.'),
       HINT = 'To read it anyway, SET fastpath.max_lag to a longer interval.';
   END IF;
   RETURN true;
@@ -69,11 +85,12 @@ BEGIN
   LOOP
     SELECT * INTO late FROM fastpath_sql.status WHERE (current_at >= began) IS NOT TRUE
       ORDER BY state = 'live', name LIMIT 1;
-    EXIT WHEN NOT FOUND;
+    EXIT WHEN NOT FOUND AND EXISTS (SELECT FROM fastpath_sql.status);
     IF clock_timestamp() - began >= coalesce(timeout, '30 seconds') THEN
       RAISE object_not_in_prerequisite_state USING
-        MESSAGE = format('the copy of the table %s is not current (%s)', late.name, late.state),
-        DETAIL = coalesce(late.error, 'Is fastpath-pair running?'),
+        MESSAGE = CASE WHEN late.name IS NULL THEN 'no table of Fastpath has a copy here'
+          ELSE format('the copy of the table %s is not current (%s)', late.name, late.state) END,
+        DETAIL = coalesce(late.error, 'It is under way, no fastpath-pair runs, or a lock holds it up.'),
         HINT = 'Look at fastpath_sql.status.';
     END IF;
     PERFORM pg_sleep(0.02);
@@ -137,26 +154,43 @@ std::string SqlOfRowsTable(const std::string& table) {
 
 }  // namespace
 
-absl::Status CreateSqlSchema(Postgres& postgres, const std::string& cluster) {
+std::string HasSqlGuard(const std::string& oid) {
+  return absl::StrCat("EXISTS (SELECT FROM pg_trigger WHERE tgrelid = ", oid,
+                      " AND tgname = 'guard' AND tgenabled <> 'D')");
+}
+
+std::string SqlToGuard(const std::string& quoted_table) {
+  return absl::StrCat("CREATE OR REPLACE TRIGGER guard BEFORE INSERT OR UPDATE OR DELETE OR ",
+                      "TRUNCATE ON ", quoted_table, " EXECUTE FUNCTION fastpath_rows.guard();");
+}
+
+absl::Status CreateSqlSchema(Postgres& postgres) {
   return postgres
-      .Query(absl::StrCat(kSqlSchemas, kSqlStateTables, kSqlReadable, kSqlWait, kSqlConversions,
-                          "INSERT INTO fastpath_rows.\"$moment\" VALUES (", kSqlCopyFormat, ", ",
-                          postgres.Quote(cluster), ")"),
+      .Query(absl::StrCat("SET LOCAL client_min_messages = warning;", kSqlSchemas, kSqlStateTables,
+                          SqlToGuard("fastpath_rows.\"$moment\""),
+                          SqlToGuard("fastpath_rows.\"$copies\""), kSqlReadable, kSqlWait,
+                          kSqlConversions, "INSERT INTO fastpath_rows.\"$moment\" VALUES (",
+                          kSqlCopyFormat, ", '') ON CONFLICT DO NOTHING"),
              "create the schemas fastpath_sql and fastpath_rows")
       .status();
 }
 
 absl::Status CreateSqlRelations(Postgres& postgres, const std::string& table) {
   const std::string trying = "create the copy of " + table;
+  const std::string rows = absl::StrCat("to_regclass(", postgres.Quote(RowsOf(table)), ")");
   const absl::StatusOr<Rows> found =
-      postgres.Query(absl::StrCat("SELECT to_regclass(", postgres.Quote(RowsOf(table)),
-                                  "), to_regclass(", postgres.Quote(ViewOf(table)), ")"),
+      postgres.Query(absl::StrCat("SELECT ", rows, ", to_regclass(", postgres.Quote(ViewOf(table)),
+                                  "), ", HasSqlGuard(rows)),
                      trying);
   if (!found.ok()) return found.status();
-  // A user's own view or table of that name must not pass for the copy.
-  const std::string sql = found->null(0, 0)   ? SqlOfRowsTable(table) + SqlOfView(postgres, table)
-                          : found->null(0, 1) ? SqlOfView(postgres, table)
-                                              : "";
+  if (!found->null(0, 0) && !found->truth(0, 2)) {
+    return absl::NotFoundError(absl::StrCat(
+        RowsOf(table), " lacks its trigger. Unless a restore is under way, run `fastpath-pair ",
+        "backfill --sql ", table, "`"));
+  }
+  // A user's own view of that name must not pass for the view of new rows.
+  std::string sql = found->null(0, 0) ? SqlOfRowsTable(table) + SqlToGuard(RowsOf(table)) : "";
+  if (!sql.empty() || found->null(0, 1)) sql += SqlOfView(postgres, table);
   return sql.empty() ? absl::OkStatus() : postgres.Query(sql, trying).status();
 }
 

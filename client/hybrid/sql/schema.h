@@ -14,9 +14,17 @@ namespace fastpath::hybrid {
 
 inline constexpr int kSqlCopyFormat = 1;
 
-// Creates all that the tables share. `cluster`: the id of Fastpath's cluster.
-absl::Status CreateSqlSchema(Postgres& postgres, const std::string& cluster);
-// Creates the table's rows and its view, as far as they are missing.
+// Creates all that the tables share, as far as it is missing.
+absl::Status CreateSqlSchema(Postgres& postgres);
+// Likewise the table's rows and its view. NotFound: the rows lack their guard.
 absl::Status CreateSqlRelations(Postgres& postgres, const std::string& table);
+
+// Each table in fastpath_rows has a trigger as its guard, which refuses the writes of sessions
+// without this setting. A dump restores it after the data, so a table without it may be incomplete.
+inline constexpr char kPassSqlGuards[] = "SET fastpath.writes_rows = on;";
+// A condition on the table with this oid.
+std::string HasSqlGuard(const std::string& oid);
+// The statement that gives the table its guard.
+std::string SqlToGuard(const std::string& quoted_table);
 
 }  // namespace fastpath::hybrid

@@ -7,6 +7,7 @@
 #include "client/hybrid/postgres/times.h"
 #include "client/hybrid/sql/copies.h"
 #include "client/hybrid/sql/row.h"
+#include "client/hybrid/sql/schema.h"
 #include "client/hybrid/state/records.h"
 #include "client/hybrid/workers/stop.h"
 #include "client/hybrid/workers/worker.h"
@@ -15,6 +16,7 @@ namespace fastpath::hybrid {
 namespace {
 
 constexpr char kOthersDepend[] = "2BP01";
+constexpr char kSqlLockTimeout[] = "55P03";
 
 absl::Status NoSqlCopy(const Postgres& postgres, const std::string& table) {
   return absl::FailedPreconditionError(absl::StrCat(
@@ -55,6 +57,7 @@ absl::Status RestartSqlCopy(Postgres& postgres, client::Client& client, const st
                                  postgres.Quote(*cluster), ";");
   for (SqlCopy& copy : copies->all) {
     if (own.ok() && copy.name() != table) continue;
+    if (copy.has_rows && !copy.has_view) sql += SqlToGuard(RowsOf(copy.name()));
     copy.StartOver(own.ok() ? "an operator has asked for that" : "it was from another cluster");
     sql += SqlToSave(postgres, copy);
   }
@@ -105,6 +108,10 @@ absl::StatusOr<std::string> DropSqlCopy(Postgres& postgres, client::Client& clie
     const std::string message(dropped.status().message());
     return absl::FailedPreconditionError(message.substr(0, message.rfind(". Use DROP")) +
                                          ". Nothing was dropped: drop those objects first");
+  }
+  if (SqlState(dropped.status()) == kSqlLockTimeout) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("an open transaction reads the copy of ", table, ": try again after its end"));
   }
   if (!dropped.ok()) return dropped.status();
   const absl::StatusOr<std::string> closed = CloseJournalOfCopy(client, table);

@@ -92,11 +92,13 @@ class Views(stores.Case):
         daemon = self.daemon("aging")
         self.wait("aging")
         self.assertIn("cannot delete", str(self.refusal("DELETE FROM fastpath_sql.aging")))
+        for edit in ("TRUNCATE fastpath_rows.aging", "DELETE FROM fastpath_rows.aging", 'TRUNCATE fastpath_rows."$moment"'):
+            self.assertIn("only fastpath-pair may change", str(self.refusal(edit)))
         self.assertIn("needs READ COMMITTED", str(self.refusal("BEGIN ISOLATION LEVEL REPEATABLE READ", "CALL fastpath_sql.wait()")))
         self.sql("CREATE ROLE reader LOGIN; GRANT USAGE ON SCHEMA fastpath_sql TO reader; GRANT SELECT ON fastpath_sql.aging TO reader")
         self.assertEqual(self.sql("SELECT pk FROM fastpath_sql.aging", user="reader"), [("a",)])
         daemon.kill()
-        self.sql("""UPDATE fastpath_rows."$moment" SET current_at = current_at - interval '6 minutes'""")
+        self.sql(stores.AS_DAEMON, """UPDATE fastpath_rows."$moment" SET current_at = current_at - interval '6 minutes'""")
         parallel = "SET parallel_setup_cost = 0; SET parallel_tuple_cost = 0; SET min_parallel_table_scan_size = 0"
         for report in ("SELECT count(*) FROM fastpath_sql.aging", "SELECT FROM fastpath_sql.aging WHERE pk = 'none'",
                        "SELECT 1 WHERE NOT EXISTS (SELECT FROM fastpath_sql.aging)"):
@@ -124,12 +126,12 @@ class Views(stores.Case):
                                                 "2024-02-29T12:00+99", 1e20, None, [], {}])), {None})
         self.sql("CREATE INDEX ON fastpath_rows.absent (fastpath_sql.time(item->'at'), fastpath_sql.number(item->'n'))")
 
-    def test_a_users_index_that_refuses_an_item_stops_only_its_table(self):
+    def test_a_users_constraint_that_refuses_an_item_stops_only_its_table(self):
         for table in ("indexed", "spared"):
-            self.create(table, items=[{"id": "a", "n": 1}])
+            self.create(table, items=[{"id": "a", "n": "a secret"}])
         daemon = self.daemon("indexed", "spared")
         self.wait("indexed", "spared")
-        self.sql("CREATE INDEX by_n ON fastpath_rows.indexed (((item->>'n')::int))")
+        self.sql("ALTER TABLE fastpath_rows.indexed ADD CONSTRAINT by_n EXCLUDE ((item->>'n') WITH =) DEFERRABLE INITIALLY DEFERRED")
         for table in ("indexed", "spared"):
             self.put(table, [{"id": "b", "n": "a secret"}])
         self.await_state("indexed", "failed")
@@ -139,7 +141,7 @@ class Views(stores.Case):
         self.assertEqual(daemon.run("status").returncode, 1)
         eventually("it is unhealthy", lambda: self.page(daemon, "/healthz")[0] == 503)
         self.assertEqual(self.page(daemon, "/livez")[0], 200)
-        self.sql("DROP INDEX fastpath_rows.by_n")
+        self.sql("ALTER TABLE fastpath_rows.indexed DROP CONSTRAINT by_n")
         self.assert_equal("indexed", "spared")
 
     def test_the_manual(self):
@@ -163,14 +165,19 @@ class Commands(stores.Case):
         daemon = self.daemon("edited")
         self.assert_equal("edited")
         items = self.node.items("edited")
-        self.sql("""DELETE FROM fastpath_rows.edited WHERE pk = '1'; UPDATE fastpath_rows.edited SET item = '{}' WHERE pk = '2';
+        self.sql(stores.AS_DAEMON, """DELETE FROM fastpath_rows.edited WHERE pk = '1'; UPDATE fastpath_rows.edited SET item = '{}' WHERE pk = '2';
                     INSERT INTO fastpath_rows.edited VALUES ('\\x80', 'extra', NULL, '{}')""")
         found = daemon.run("verify", "--json")
         self.assertEqual((found.returncode, sorted(json.loads(found.stdout)["differing"])), (1, [["1"], ["2"], ["extra"]]))
         daemon.do("verify", "--sql", "edited", "--repair")
         self.assertEqual(self.node.items("edited"), items)
         self.assert_equal("edited")
-        self.sql("DROP TABLE fastpath_rows.edited CASCADE")
+        for harm in ("DROP TABLE fastpath_rows.edited CASCADE", "DROP SCHEMA fastpath_sql CASCADE"):
+            self.sql(harm)
+            self.assert_equal("edited")
+        self.sql("ALTER TABLE fastpath_rows.edited DISABLE TRIGGER guard; TRUNCATE fastpath_rows.edited")
+        self.await_state("edited", "failed")
+        daemon.do("backfill", "--sql", "edited")
         self.assert_equal("edited")
 
     def test_verify_suspects_writes_that_are_on_their_way(self):
@@ -236,6 +243,12 @@ class Commands(stores.Case):
                 eventually("it is refused", lambda failures=failures: daemon.count("sql_copy_failed") > failures)
                 self.assertNotIn("sql_copy", node.fastpath("--json", "table", "describe", "guarded"))
         self.assert_equal("guarded")
+        self.create("allowed", items=[{"id": "a"}])
+        node.fastpath("key", "create", "other", "--read=allowed", "--manage=allowed", "--out", self.data / "other.key")
+        daemon.kill()
+        self.configure(daemon, ["allowed"], more=f'key_file = "{self.data}/other.key"\n')
+        daemon.start()
+        eventually("only the table without rights fails", lambda: self.states() == {"guarded": "failed", "allowed": "live"})
 
 
 class OtherFeatures(stores.Case):
@@ -253,6 +266,7 @@ class OtherFeatures(stores.Case):
         self.assertRegex(daemon.run("verify").stdout, r"goods in SQL: 1 items, 0 differences")
         self.node.fastpath("table", "delete", "from_sdk")
         eventually("the missing table shows", lambda: daemon.run("status").returncode == 1 and self.page(daemon, "/healthz")[0] == 503)
+        eventually("wait names it", lambda: "from_sdk is not current" in daemon.run("wait", "--timeout", "1").stderr)
         back = self.daemon("goods", name="back", start=False, user="pair", more=mapping.format("back", "fastpath_rows.goods"))
         self.assertIn("is a copy of a table of Fastpath", back.run("check").stdout)
         url = f"host=127.0.0.1 port={self.server.port} dbname={self.database} user=pair"

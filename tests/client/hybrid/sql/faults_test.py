@@ -178,6 +178,12 @@ class Faults(stores.Case):
         eventually("the status tells why", lambda: "--adopt" in str(self.sql("SELECT error FROM fastpath_sql.status")))
         daemon.do("backfill", "--sql", "owned", "--adopt")
         self.assert_equal("owned")
+        daemon.kill()
+        self.configure(daemon, [])
+        daemon.do("drop", "--sql", "owned")  # The database is free then.
+        self.configure(intruder, ["owned"], node=staging)
+        intruder.start()
+        self.assert_equal("owned", node=staging)
 
     def test_postgresql_fails_over_and_loses_commits(self):
         primary = self.server = pair.Postgres(self.data / "primary", free_ports(1), self.postgres)
@@ -199,19 +205,35 @@ class Faults(stores.Case):
         bank.check()
         self.assertEqual(daemon.count("sql_copy_begins"), 2, "no table was copied twice")
 
-    def test_postgresql_is_restored_from_a_dump(self):
-        bank, daemon = self.begin("dumped")
+    def program(self, name, *arguments):
         where = ["-h", "127.0.0.1", "-p", str(self.server.port), "-U", "pair", "-d", self.database]
-        dump = subprocess.check_output([pair.PG_BIN / "pg_dump", *where])
-        bank.go_on()
-        bank.stop()
-        self.postgres.run(f"DROP DATABASE {self.database} WITH (FORCE)")
-        where[-1] = "restoring"
-        self.postgres.run("CREATE DATABASE restoring")
-        subprocess.run([pair.PG_BIN / "psql", "-qX", "-v", "ON_ERROR_STOP=1", *where], input=dump, check=True, stdout=subprocess.DEVNULL)
-        self.postgres.run(f"ALTER DATABASE restoring RENAME TO {self.database}")
-        bank.check()
-        self.assertEqual(daemon.count("sql_copy_begins"), 2, "no table was copied twice")
+        return subprocess.run([pair.PG_BIN / name, *where, *arguments], capture_output=True, text=True, check=False)
+
+    def empty_database(self):
+        self.postgres.run(f"DROP DATABASE {self.database} WITH (FORCE); CREATE DATABASE {self.database};"
+                          f"GRANT CREATE ON DATABASE {self.database} TO copier")
+
+    def test_postgresql_is_restored_from_dumps(self):
+        self.create("dumped", items=[{"id": "deleted"}])
+        daemon = self.daemon("dumped")
+        self.wait("dumped")
+        self.sql("CREATE MATERIALIZED VIEW counted AS SELECT count(*) FROM fastpath_sql.dumped")
+        dumps = {"whole": [], "without_rows": ["--exclude-table-data=fastpath_rows.dumped"], "empty": ["--schema-only"]}
+        for name, options in dumps.items():
+            self.assertEqual(self.program("pg_dump", "-Fc", "-f", self.data / name, *options).stderr, "")
+        self.node.fastpath("item", "delete", "dumped", "--key", "deleted")
+        self.put("dumped", [{"id": "new"}])
+        for name in dumps:
+            daemon.kill()
+            self.empty_database()
+            self.assertEqual(self.program("pg_restore", "--single-transaction", self.data / name).stderr, "")
+            self.assertEqual(self.refusal("TABLE fastpath_sql.dumped").pgcode, stores.INCOMPLETE)
+            daemon.start()
+            self.assert_equal("dumped")
+        self.empty_database()
+        self.assert_equal("dumped")
+        self.program("pg_restore", self.data / "whole")  # It meets the tables of the running daemon.
+        self.assert_equal("dumped")
 
 
 if __name__ == "__main__":

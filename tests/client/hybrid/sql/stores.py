@@ -18,6 +18,7 @@ from node import Node, ask, folder, free_ports  # noqa: E402
 from pair import eventually  # noqa: E402
 
 os.environ["AWS_EC2_METADATA_DISABLED"] = "true"
+AS_DAEMON = "SET fastpath.writes_rows = on"  # The session may then edit the rows.
 INCOMPLETE = "55000"  # The SQLSTATE of a view whose copy is incomplete or too old.
 
 
