@@ -19,7 +19,6 @@ using client::Item;
 using client::MakeItem;
 using model::Value;
 using testing::ElementsAre;
-using testing::IsEmpty;
 using Kind = Difference::Kind;
 
 BindingPtr BindColumns(const std::string& rules, std::vector<Column> columns) {
@@ -74,7 +73,7 @@ TEST(CompareMarked, AnItemWithOnlyADraftSaysNothingOfItsRow) {
 TEST_F(CompareTest, FindsEachKindOfDifference) {
   const Item row = MakeItem({{"n", 1}, {"note", "x"}});
   const Item equal = MakeItem({{"id", 7}, {"n", 1}, {"note", "x"}, {"own", "stays"}});
-  EXPECT_THAT(Kinds(&row, &equal), IsEmpty());
+  EXPECT_THAT(Kinds(&row, &equal), testing::IsEmpty());
   EXPECT_THAT(Kinds(&row, nullptr), ElementsAre(std::pair(Kind::kMissing, "")));
   EXPECT_THAT(Kinds(nullptr, &equal), ElementsAre(std::pair(Kind::kExtra, "")));
   const Item other = MakeItem({{"id", 7}, {"n", "1"}, {"until", 5}});
@@ -87,15 +86,15 @@ TEST_F(CompareTest, FindsEachKindOfDifference) {
 
 TEST_F(CompareTest, AnItemThatHasExpiredIsNotMissing) {
   const Item row = MakeItem({{"n", 1}, {"until", 1000}});
-  EXPECT_THAT(Kinds(&row, nullptr, 2000), IsEmpty());
-  EXPECT_THAT(Kinds(&row, nullptr, 990), IsEmpty());  // Clocks differ.
+  EXPECT_THAT(Kinds(&row, nullptr, 2000), testing::IsEmpty());
+  EXPECT_THAT(Kinds(&row, nullptr, 990), testing::IsEmpty());  // Clocks differ.
   EXPECT_THAT(Kinds(&row, nullptr, 500), ElementsAre(std::pair(Kind::kMissing, "")));
 }
 
 // Fastpath's users may keep an item when its row goes.
 TEST_F(CompareTest, WhatIsLeftOfAnItemWithoutItsRowIsNotExtra) {
   const Item own = MakeItem({{"id", 7}, {"own", "stays"}});
-  EXPECT_THAT(Kinds(nullptr, &own), IsEmpty());
+  EXPECT_THAT(Kinds(nullptr, &own), testing::IsEmpty());
   const Item key = MakeItem({{"id", 7}});
   EXPECT_THAT(Kinds(nullptr, &key), ElementsAre(std::pair(Kind::kExtra, "")));
 }

@@ -22,9 +22,10 @@ using ::testing::StartsWith;
 constexpr uint32_t kBigint = 20, kText = 25;
 
 // A table whose replica identity has the columns of `told`.
-QuerySource SourceTable(uint32_t id, const std::string& name,
-                        const std::vector<std::string>& columns,
-                        const std::vector<std::string>& key, const std::vector<std::string>& told) {
+QuerySource TableOfQuery(uint32_t id, const std::string& name,
+                         const std::vector<std::string>& columns,
+                         const std::vector<std::string>& key,
+                         const std::vector<std::string>& told) {
   QuerySource source;
   source.relation = {id, "public", name, told == columns ? 'f' : 'd', {}, ""};
   for (const std::string& column : columns) {
@@ -38,15 +39,15 @@ QuerySource SourceTable(uint32_t id, const std::string& name,
   return source;
 }
 QuerySource OrdersSource() {
-  return SourceTable(1, "orders", {"id", "account_id", "total"}, {"id"}, {"id"});
+  return TableOfQuery(1, "orders", {"id", "account_id", "total"}, {"id"}, {"id"});
 }
 QuerySource Accounts() {
-  return SourceTable(2, "accounts", {"id", "name", "region_id"}, {"id"}, {"id"});
+  return TableOfQuery(2, "accounts", {"id", "name", "region_id"}, {"id"}, {"id"});
 }
 QuerySource Lines() {
-  return SourceTable(3, "lines", {"id", "order_id", "sku"}, {"id"}, {"id", "order_id", "sku"});
+  return TableOfQuery(3, "lines", {"id", "order_id", "sku"}, {"id"}, {"id", "order_id", "sku"});
 }
-QuerySource Regions() { return SourceTable(4, "regions", {"id", "name"}, {"id"}, {"id"}); }
+QuerySource Regions() { return TableOfQuery(4, "regions", {"id", "name"}, {"id"}, {"id"}); }
 
 std::vector<Column> Results(const std::vector<std::string>& names) {
   std::vector<Column> columns;
@@ -116,9 +117,9 @@ TEST(JoinPlan, TheRowsThatAreReadAgain) {
 
 TEST(JoinPlan, KeysOfSeveralColumns) {
   const QuerySource orders =
-      SourceTable(1, "orders", {"shop", "id", "x"}, {"shop", "id"}, {"shop", "id"});
-  const QuerySource lines = SourceTable(2, "lines", {"shop", "order_id", "n"},
-                                        {"shop", "order_id", "n"}, {"shop", "order_id", "n"});
+      TableOfQuery(1, "orders", {"shop", "id", "x"}, {"shop", "id"}, {"shop", "id"});
+  const QuerySource lines = TableOfQuery(2, "lines", {"shop", "order_id", "n"},
+                                         {"shop", "order_id", "n"}, {"shop", "order_id", "n"});
   const std::string query =
       "SELECT shop, o.id, max(n) FROM orders o JOIN lines l ON l.shop = o.shop AND l.order_id = "
       "o.id "
@@ -136,7 +137,7 @@ TEST(JoinPlan, KeysOfSeveralColumns) {
 }
 
 TEST(JoinPlan, ATableMayBeThereTwice) {
-  const QuerySource people = SourceTable(1, "people", {"id", "name", "boss"}, {"id"}, {"id"});
+  const QuerySource people = TableOfQuery(1, "people", {"id", "name", "boss"}, {"id"}, {"id"});
   const JoinPlan plan =
       Plan("SELECT b.id AS b, p.id, b.name FROM people p LEFT JOIN people b ON b.id = p.boss",
            {people, people}, {"b", "id", "name"});
@@ -145,7 +146,7 @@ TEST(JoinPlan, ATableMayBeThereTwice) {
 }
 
 TEST(JoinPlan, StarsAndUsing) {
-  const QuerySource details = SourceTable(2, "details", {"id", "note"}, {"id"}, {"id"});
+  const QuerySource details = TableOfQuery(2, "details", {"id", "note"}, {"id"}, {"id"});
   const JoinPlan plan = Plan("SELECT d.note, o.* FROM orders o LEFT JOIN details d USING (id)",
                              {OrdersSource(), details}, {"note", "id", "account_id", "total"});
   EXPECT_THAT(plan.key_places, ElementsAre(1u));
@@ -166,7 +167,7 @@ TEST(JoinPlan, AnItemIsBoundLikeThatOfATable) {
 }
 
 TEST(JoinPlan, WhatTheStreamDoesNotTellIsRefusedWithTheSql) {
-  QuerySource lines = SourceTable(3, "lines", {"id", "order_id", "sku"}, {"id"}, {"id"});
+  QuerySource lines = TableOfQuery(3, "lines", {"id", "order_id", "sku"}, {"id"}, {"id"});
   EXPECT_THAT(
       PlanError(kCards, {OrdersSource(), Accounts(), Regions(), lines}, {"id", "name", "count"}),
       AllOf(StartsWith("f:6:145: mapping \"cards\": changes of public.lines cannot be followed"),
@@ -191,7 +192,7 @@ TEST(JoinPlan, WhatTheStreamDoesNotTellIsRefusedWithTheSql) {
 // The table is joined to two others. It is enough if the stream has the columns of one join.
 TEST(JoinPlan, OneWayUpIsEnough) {
   const QuerySource notes =
-      SourceTable(3, "notes", {"id", "order_id", "account_id"}, {"id"}, {"id", "account_id"});
+      TableOfQuery(3, "notes", {"id", "order_id", "account_id"}, {"id"}, {"id", "account_id"});
   const JoinPlan plan = Plan(
       "SELECT o.id, count(*) FROM orders o JOIN accounts a ON a.id = o.account_id "
       "JOIN notes n ON n.order_id = o.id AND n.account_id = a.id GROUP BY o.id",
@@ -218,8 +219,8 @@ TEST(JoinPlan, ARowOfTheFirstTableGivesOneItem) {
   Plan("SELECT o.id, count(l.sku) AS lines" + join + " GROUP BY o.id", sources, {"id", "lines"});
 
   // A constant completes the unique index.
-  QuerySource texts = SourceTable(3, "texts", {"order_id", "lang", "text"}, {"order_id", "lang"},
-                                  {"order_id", "lang"});
+  QuerySource texts = TableOfQuery(3, "texts", {"order_id", "lang", "text"}, {"order_id", "lang"},
+                                   {"order_id", "lang"});
   const std::string query = "SELECT o.id, t.text FROM orders o JOIN texts t ON t.order_id = o.id";
   Plan(query + " AND t.lang = 'en'", {OrdersSource(), texts}, {"id", "text"});
   EXPECT_THAT(PlanError(query, {OrdersSource(), texts}, {"id", "text"}),
@@ -275,7 +276,7 @@ TEST(JoinSeeks, WhereARowIsAndWhereItWas) {
 }
 
 TEST(JoinSeeks, ATableThatIsThereTwiceIsSoughtTwice) {
-  const QuerySource people = SourceTable(1, "people", {"id", "name", "boss"}, {"id"}, {"id"});
+  const QuerySource people = TableOfQuery(1, "people", {"id", "name", "boss"}, {"id"}, {"id"});
   const JoinPlan plan =
       Plan("SELECT p.id, b.name FROM people p LEFT JOIN people b ON b.id = p.boss",
            {people, people}, {"id", "name"});

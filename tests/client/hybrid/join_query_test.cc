@@ -12,7 +12,6 @@ namespace {
 using ::testing::AllOf;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
-using ::testing::IsEmpty;
 using ::testing::SizeIs;
 using ::testing::StartsWith;
 
@@ -59,7 +58,7 @@ TEST(JoinQuery, TablesAndWhatTheyAreJoinedBy) {
   EXPECT_EQ(query.TableNames(), "public.orders, sales.Accounts, public.lines");
   EXPECT_EQ(query.tables[0].alias, "o");
   EXPECT_EQ(query.tables[1].alias, "a");
-  EXPECT_THAT(query.tables[0].equalities, IsEmpty());
+  EXPECT_THAT(query.tables[0].equalities, testing::IsEmpty());
   EXPECT_THAT(Equalities(query.tables[1]), ElementsAre("a.id=o.account_id"));
   EXPECT_THAT(Equalities(query.tables[2]), ElementsAre("l.order_id=o.id"));
   EXPECT_THAT(query.text, HasSubstr("count(*) < 100 "));
@@ -91,10 +90,10 @@ TEST(JoinQuery, EqualitiesOfConditions) {
   EXPECT_THAT(equalities("a.x = b.x AND (b.y = a.y AND (a.z) = b.z)"),
               ElementsAre("a.x=b.x", "b.y=a.y", "a.z=b.z"));
   EXPECT_THAT(equalities("x = \"Y\""), ElementsAre("x=Y"));
-  EXPECT_THAT(equalities("a.x = b.x OR a.y = b.y"), IsEmpty());
+  EXPECT_THAT(equalities("a.x = b.x OR a.y = b.y"), testing::IsEmpty());
   EXPECT_THAT(equalities("a.x = b.x AND (a.y = b.y OR a.z = b.z)"), ElementsAre("a.x=b.x"));
-  EXPECT_THAT(equalities("NOT (a.x = b.x) AND NOT a.y = b.y"), IsEmpty());
-  EXPECT_THAT(equalities("a.x::text = b.x AND a.y = b.y + 1 AND a.z <= b.z"), IsEmpty());
+  EXPECT_THAT(equalities("NOT (a.x = b.x) AND NOT a.y = b.y"), testing::IsEmpty());
+  EXPECT_THAT(equalities("a.x::text = b.x AND a.y = b.y + 1 AND a.z <= b.z"), testing::IsEmpty());
   EXPECT_THAT(equalities("a.x BETWEEN 1 AND 3 AND a.y = b.y"), ElementsAre("a.y=b.y"));
   EXPECT_THAT(equalities("CASE WHEN a.v AND a.x = b.x THEN b.u END AND a.y = b.y"),
               ElementsAre("a.y=b.y"));
@@ -118,7 +117,7 @@ TEST(JoinQuery, Grouping) {
   std::vector<std::string> functions;
   for (const FunctionCall& call : query.functions) functions.push_back(call.name);
   EXPECT_THAT(functions, testing::IsSupersetOf({"percentile_cont", "date_trunc", "count"}));
-  EXPECT_THAT(ParsedQuery("SELECT a FROM b").grouping, IsEmpty());
+  EXPECT_THAT(ParsedQuery("SELECT a FROM b").grouping, testing::IsEmpty());
 }
 
 TEST(JoinQuery, QuotesAndCommentsHideWords) {

@@ -19,7 +19,6 @@ using client::Projection;
 using model::Value;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
-using ::testing::IsEmpty;
 using ::testing::StartsWith;
 
 constexpr Position kPosition{1, 0x100, 7};
@@ -97,7 +96,7 @@ TEST(Mapping, AnInsertedRowIsAnItemOfItsColumns) {
   EXPECT_EQ(made[0].values, MakeItem({{"region", "eu"},
                                       {"total", Decimal("12.5")},
                                       {"expires_at", "2024-01-02T03:04:05.000000Z"}}));
-  EXPECT_THAT(made[0].left_out, IsEmpty());
+  EXPECT_THAT(made[0].left_out, testing::IsEmpty());
   EXPECT_FALSE(made[0].gone);
 }
 
@@ -142,7 +141,7 @@ TEST(Mapping, AWholeOldRowHasWhatDidNotChange) {
                                   TextRow({"7", "eu", "2", "?", nullptr}));
   const std::vector<Projection> made = Project(BindTo(kPlain, Orders('f')), change);
   ASSERT_EQ(made.size(), 1u);
-  EXPECT_THAT(made[0].left_out, IsEmpty());
+  EXPECT_THAT(made[0].left_out, testing::IsEmpty());
   EXPECT_EQ(made[0].values, MakeItem({{"region", "eu"}, {"total", 2}, {"note", "long"}}));
 }
 
@@ -152,7 +151,7 @@ TEST(Mapping, WhatItLedBeforeIsRemoved) {
   const Projection made = Project(mapping, Update(TextRow({"7", "eu", "1", "?", nullptr}))).at(0);
   EXPECT_THAT(made.owned, ElementsAre("area", "total", "zone"));
   EXPECT_EQ(made.values, MakeItem({{"total", 1}}));
-  EXPECT_THAT(made.left_out, IsEmpty());
+  EXPECT_THAT(made.left_out, testing::IsEmpty());
 }
 
 TEST(Mapping, ADeletedRowIsGone) {
@@ -161,7 +160,7 @@ TEST(Mapping, ADeletedRowIsGone) {
   ASSERT_EQ(made.size(), 1u);
   EXPECT_TRUE(made[0].gone);
   EXPECT_EQ(made[0].key.partition, Value::Num(7));
-  EXPECT_THAT(made[0].values, IsEmpty());
+  EXPECT_THAT(made[0].values, testing::IsEmpty());
   EXPECT_EQ(made[0].owned.size(), 4u);
 }
 
@@ -256,7 +255,7 @@ TEST(Mapping, ARefusedRowStillLeavesItsOldKey) {
   EXPECT_EQ(left->at(0).key.partition, Value::Num(6));
   EXPECT_TRUE(left->at(0).gone);
   EXPECT_THAT(*mapping.Departures(Update(TextRow({"7", "eu", "NaN", "n", nullptr})), kPosition),
-              IsEmpty());
+              testing::IsEmpty());
 }
 
 TEST(Mapping, ARowThatNeverHadAnItemLeavesNone) {
@@ -264,7 +263,7 @@ TEST(Mapping, ARowThatNeverHadAnItemLeavesNone) {
   relation.columns[0].type = 25;
   const RowChange change = Delete(TextRow({"", nullptr, nullptr, nullptr, nullptr}));
   const BoundMapping mapping = BindTo(kPlain, relation);
-  EXPECT_THAT(Project(mapping, change), IsEmpty());
+  EXPECT_THAT(Project(mapping, change), testing::IsEmpty());
   EXPECT_THAT(mapping.RowNames(change), ElementsAre("id="));
 }
 
@@ -290,7 +289,7 @@ TEST(Mapping, AChangeOfAnotherShapeIsDataLoss) {
         Update(TextRow({"6"}), true, TextRow({"7"})),
         RowChange{RowChange::Kind::kDelete, 16384, std::nullopt, false, {}}}) {
     EXPECT_EQ(mapping.Projections(change, kPosition).status().code(), absl::StatusCode::kDataLoss);
-    EXPECT_THAT(mapping.RowNames(change), IsEmpty());
+    EXPECT_THAT(mapping.RowNames(change), testing::IsEmpty());
   }
 }
 
