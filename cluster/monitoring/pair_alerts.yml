@@ -3,7 +3,7 @@
 #
 # Of a pair's daemons one is active. The others, also one that was active before, count nothing: so
 # most rules look only at those whose fastpath_pair_active is 1. A daemon without mappings has only
-# the metrics fastpath_pair_sql_*.
+# the metrics of its tables in SQL.
 #
 # critical: act now. warning: look at it today.
 groups:
