@@ -120,10 +120,11 @@ TEST_F(ReusedKeys, TheErrorTellsALateDaemonFromAMissingOne) {
     const Postgres locks = OpenTransaction(
         admin_, "SELECT fastpath_pair.claim('owned', ARRAY[n], 0) FROM unnest('{3,4}'::text[]) n");
     for (const Key& each : {key, blocking}) Must(app->Save(each, DraftOf("late"), kAnyVersion));
-    admin_.Sql("DELETE FROM owned WHERE id = 4");
+    Replace(4);
     admin_.Sql("UPDATE owned SET title = 'by SQL' WHERE id = 3");
-    ExpectDoubtfulGet(app, key, "the daemon runs, but lags");
+    ExpectDoubtfulGet(app, blocking, "the daemon runs, but lags");
   }
+  EXPECT_EQ(TitleAndDraft(app, blocking), "new own");
   EXPECT_EQ(TitleAndDraft(app, key), "by SQL late");
 }
 
