@@ -125,7 +125,9 @@ make_pair_toml() {
     -e "s|@DATA@|$(toml_for_sed "${2:-$1}")|" "$pair_template" >"$1/pair.toml.new"
   (($# == 1)) || sed -i "s|^\\[postgres]$|&\\nslot = \"$4\"\\npublication = \"$4\"|" "$1/pair.toml.new"
   # A database takes the tables of only one cluster.
-  (($# == 1)) && [[ ${FASTPATH_SAMPLE_SALES:-yes} == yes ]] || sed -i '/^# Programs write this table/,/^$/d' "$1/pair.toml.new"
+  if [[ $# != 1 || ${FASTPATH_SAMPLE_SALES:-yes} == no ]]; then
+    sed -i '/^# Programs write this table/,/^$/d' "$1/pair.toml.new"
+  fi
   mv "$1/pair.toml.new" "$1/pair.toml"
 }
 
@@ -133,9 +135,9 @@ has_sample_sales() { grep -qx 'tables = \["sales"]' "$1/pair.toml"; }
 
 # make_sample_sales DATA BIN: creates the table that the sample copies to PostgreSQL, if it is missing.
 make_sample_sales() {
-  local fastpath=("$2/fastpath" --endpoints "$(endpoints)")
-  if has_sample_sales "$1" && ! "${fastpath[@]}" table describe sales >/dev/null 2>&1; then
-    "${fastpath[@]}" table create sales --partition-key id:S >/dev/null || say 'the sample has no table sales'
+  local tables=("$2/fastpath" --endpoints "$(endpoints)" table)
+  if has_sample_sales "$1" && ! "${tables[@]}" describe sales >/dev/null 2>&1; then
+    "${tables[@]}" create sales --partition-key id:S >/dev/null || say 'the sample has no table sales'
   fi
 }
 

@@ -144,8 +144,8 @@ def measure_idle(bench: Bench) -> str:
     percent_alone, entries_alone = bench.idle(None)
     for table in tables:
         bench.drop(table)
-    return (f"| idle with {IDLE_TABLES} tables: % of a core that the daemon adds to all servers; Raft entries in {IDLE_S} s with it, and without"
-            f" | {percent - percent_alone:.1f}; {entries}, {entries_alone} |")
+    return (f"| idle with {IDLE_TABLES} tables: % of a core that the daemon adds to all servers; "
+            f"Raft entries in {IDLE_S} s with it, and without | {percent - percent_alone:.1f}; {entries}, {entries_alone} |")
 
 
 def measure_puts(bench: Bench, table: str, items: int) -> str:

@@ -9,6 +9,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/types/span.h"
 #include "client/hybrid/rows/launch.h"
 #include "client/hybrid/sql/copies.h"
 #include "client/hybrid/sql/row.h"

@@ -152,17 +152,17 @@ std::string SqlCopier::MetricsText() const {
   if (!config_.present) return "";
   using enum prometheus::MetricType;
   const Clock::duration lag = Clock::now() - current_at_;
-  monitoring::MetricFamilies families("fastpath_pair_sql_");
-  families.Begin("current", Gauge, "1: the table's copy is complete, and less than 30 s old");
+  monitoring::MetricFamilies families("fastpath_pair_");
+  families.Begin("sql_current", Gauge, "1: the table's copy is complete, and less than 30 s old");
   for (const auto& [table, state] : States()) {
     families.Add(state == copy_state::kLive && lag <= kSqlCopyFarBehind ? 1 : 0,
                  {{"table", table}});
   }
-  families.Begin("lag_seconds", Gauge, "The age of the complete copies");
+  families.Begin("sql_lag_seconds", Gauge, "The age of the complete copies");
   families.Add(std::chrono::duration<double>(lag).count());
-  families.Begin("rows_total", Counter, "Rows that this daemon has written or deleted");
+  families.Begin("sql_rows_total", Counter, "Rows that this daemon has written or deleted");
   families.Add(static_cast<double>(rows_));
-  families.Begin("failures_total", Counter, "Rounds that have failed: look at the log");
+  families.Begin("sql_failures_total", Counter, "Rounds that have failed: look at the log");
   families.Add(static_cast<double>(failures_));
   return families.Text();
 }

@@ -62,8 +62,8 @@ class Views(stores.Case):
             if number == len(texts):
                 self.wait("status")
             client.put_item(TableName="status", Item={
-                "p": {"S": text}, "s": {"B": bytes([number]) * 1024}, text[:200]: {"SS": [text]}, "deep": deep, "big": {"S": "\x01" * 300_000},
-                "numbers": {"NS": ["1E-130", "-9.9999999999999999999999999999999999999E+125"]}})
+                "p": {"S": text}, "s": {"B": bytes([number]) * 1024}, text[:200]: {"SS": [text]}, "deep": deep,
+                "big": {"S": "\x01" * 300_000}, "numbers": {"NS": ["1E-130", "-9.9999999999999999999999999999999999999E+125"]}})
         self.put(long_name, [{"n": 10**37 + 1}, {"n": -0.5}])
         client.delete_item(TableName="status", Key={"p": {"S": texts[-2]}, "s": {"B": bytes([len(texts) - 2]) * 1024}})
         self.wait()
@@ -113,8 +113,8 @@ class Views(stores.Case):
         self.await_state("absent", "missing")
 
         def converted(function, values):
-            return [self.sql("SET timezone = 'Asia/Tokyo'; SET datestyle = 'ISO, DMY'", f"SELECT fastpath_sql.{function}($j${json.dumps(value)}$j$)")[0][0]
-                    for value in values]
+            foreign = "SET timezone = 'Asia/Tokyo'; SET datestyle = 'ISO, DMY'"
+            return [self.sql(foreign, f"SELECT fastpath_sql.{function}($j${json.dumps(value)}$j$)")[0][0] for value in values]
         self.assertEqual(converted("number", [1.5, "-2.50", "1e3"]), [1.5, -2.5, 1000])
         self.assertEqual(set(converted("number", ["", "NaN", "1,5", "1\n", "1e9999", "\u0661", None, True, [1], {"N": "1"}])), {None})
         noon = datetime.datetime(2024, 2, 29, 12, tzinfo=UTC)
@@ -146,7 +146,8 @@ class Views(stores.Case):
 
     def test_the_manual(self):
         page = (ROOT / "client/hybrid/SQL.md").read_text(encoding="utf-8")
-        self.sql("CREATE ROLE analyst LOGIN; CREATE TABLE products (sku text, title text); INSERT INTO products VALUES ('lamp-1', 'Desk lamp')")
+        self.sql("CREATE ROLE analyst LOGIN; CREATE TABLE products (sku text, title text)",
+                 "INSERT INTO products VALUES ('lamp-1', 'Desk lamp')")
         self.create("sales", items=[{"id": "s1", "sku": "lamp-1", "total": "79.00", "at": "2027-01-02T10:00:00Z"},
                                     {"id": "s2", "sku": "lamp-1", "total": 39.5, "at": 1799000000}])
         self.create("app", "--partition-key=PK:S", "--sort-key=SK:S", items=[
@@ -165,7 +166,8 @@ class Commands(stores.Case):
         daemon = self.daemon("edited")
         self.assert_equal("edited")
         items = self.node.items("edited")
-        self.sql(stores.AS_DAEMON, """DELETE FROM fastpath_rows.edited WHERE pk = '1'; UPDATE fastpath_rows.edited SET item = '{}' WHERE pk = '2';
+        self.sql(stores.AS_DAEMON, """DELETE FROM fastpath_rows.edited WHERE pk = '1';
+                    UPDATE fastpath_rows.edited SET item = '{}' WHERE pk = '2';
                     INSERT INTO fastpath_rows.edited VALUES ('\\x80', 'extra', NULL, '{}')""")
         found = daemon.run("verify", "--json")
         self.assertEqual((found.returncode, sorted(json.loads(found.stdout)["differing"])), (1, [["1"], ["2"], ["extra"]]))
@@ -261,7 +263,8 @@ class OtherFeatures(stores.Case):
         self.configure(daemon, ["from_sdk", "goods"], user="pair", more=mapping.format("goods", "public.goods"))
         self.addCleanup(lambda: (daemon.kill(), eventually("the slot is dropped", lambda: daemon.run("drop").returncode == 0)))
         self.sql("UPDATE goods SET n = 2")
-        eventually("the row has gone round", lambda: self.states().get("goods") == "live" and self.rows("goods") == pair.normal([{"id": 1, "n": 2}]))
+        eventually("the row has gone round",
+                   lambda: self.states().get("goods") == "live" and self.rows("goods") == pair.normal([{"id": 1, "n": 2}]))
         eventually("all is well", lambda: daemon.run("status").returncode == 0 and self.page(daemon, "/healthz")[0] == 200)
         self.assertRegex(daemon.run("verify").stdout, r"goods in SQL: 1 items, 0 differences")
         self.node.fastpath("table", "delete", "from_sdk")
