@@ -59,7 +59,7 @@ struct JoinReader::Work {
     uint32_t transaction = 0;
     std::vector<Sought> seeks;
   };
-  // What readers wait for.
+  // The waits of fresh reads.
   struct Wishes {
     absl::flat_hash_set<uint64_t> hashes;  // Each is of an open key.
     Lsn all_before = 0;

@@ -62,7 +62,7 @@ class SqlComparer {
  private:
   struct Suspect {
     client::Key key;
-    std::optional<uint64_t> version = {};  // Of its item at the first look.
+    std::optional<uint64_t> version = {};  // Its item had this one at the first look.
     bool changed = false;
   };
 

@@ -48,9 +48,9 @@ class SqlCopier {
   mutable std::mutex mutex_;
   PairConfig::Sql config_;
   std::map<std::string, std::string> states_;    // As the last round saw them.
-  Clock::time_point current_at_ = Clock::now();  // Of the live copies.
+  Clock::time_point current_at_ = Clock::now();  // The live copies' moment.
   Clock::time_point succeeded_at_ = Clock::now();
-  std::string failure_;  // Of the last round.
+  std::string failure_;  // The last round's error.
   uint64_t rows_ = 0;
   uint64_t failures_ = 0;
 

@@ -56,8 +56,8 @@ struct SqlCopy {
 struct SqlCopies {
   bool has_schema = false;
   std::string cluster = {};          // The id of the cluster that the rows are from.
-  std::string error = {};            // Of the last round, if it failed.
-  std::chrono::milliseconds age{0};  // Of the live copies.
+  std::string error = {};            // Why the last round has failed.
+  std::chrono::milliseconds age{0};  // The live copies are so old.
   std::vector<SqlCopy> all = {};     // By name.
 
   SqlCopy* Find(const std::string& name);

@@ -19,7 +19,7 @@
 
 namespace fastpath::hybrid {
 
-// What a daemon keeps between rounds. It ends at the first failure of a whole round.
+// A daemon keeps this between rounds. It ends at the first failure of a whole round.
 struct SqlSession {
   struct Refusal {
     std::string error;
