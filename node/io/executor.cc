@@ -7,6 +7,7 @@
 #include <asio/post.hpp>
 
 #include "client/process/crash.h"
+#include "raft/check.h"
 
 namespace fastpath::node {
 namespace {
@@ -21,6 +22,31 @@ BootClock::time_point BootClock::now() {
   timespec now{};
   clock_gettime(CLOCK_BOOTTIME, &now);
   return time_point(duration(static_cast<int64_t>(now.tv_sec) * 1'000'000 + now.tv_nsec / 1000));
+}
+
+void LogicMutex::lock() {
+  mutex_.lock();
+  Enter();
+}
+
+bool LogicMutex::try_lock() {
+  if (!mutex_.try_lock()) return false;
+  Enter();
+  return true;
+}
+
+void LogicMutex::unlock() {
+  if (--depth_ == 0) owner_.store({}, std::memory_order_relaxed);
+  mutex_.unlock();
+}
+
+// Only a thread itself stores its id, so it needs no ordering to find that id here.
+bool LogicMutex::held() const {
+  return owner_.load(std::memory_order_relaxed) == std::this_thread::get_id();
+}
+
+void LogicMutex::Enter() {
+  if (depth_++ == 0) owner_.store(std::this_thread::get_id(), std::memory_order_relaxed);
 }
 
 AsioExecutor::AsioExecutor() : context_(1), alarm_(context_) {}
@@ -73,6 +99,7 @@ void AsioExecutor::RunTasks() {
 
 // The kernel is asked for events before each handler that was posted in the turn before.
 void AsioExecutor::Yield(Task task) {
+  RequireLock();
   yielded_.push_back(std::move(task));
   asio::post(context_, [this] {
     const auto held = Hold();
@@ -83,6 +110,7 @@ void AsioExecutor::Yield(Task task) {
 }
 
 TimerId AsioExecutor::At(Micros monotonic, Task task) {
+  RequireLock();
   const TimerId id = ++last_timer_;
   timers_.emplace(std::pair(monotonic, id), std::move(task));
   timer_times_.emplace(id, monotonic);
@@ -91,6 +119,7 @@ TimerId AsioExecutor::At(Micros monotonic, Task task) {
 }
 
 void AsioExecutor::Cancel(TimerId timer) {
+  RequireLock();
   const auto found = timer_times_.find(timer);
   if (found == timer_times_.end()) return;
   timers_.erase({found->second, timer});
@@ -124,15 +153,22 @@ void AsioExecutor::RunTimers() {
 void AsioExecutor::Run() {
   process::PrepareThreadForCrash();
   auto work = asio::make_work_guard(context_);
+  shared_ = lends_;
   context_.run();
   const auto held = Hold();  // The last borrower has left.
+  shared_ = false;
 }
 
-std::unique_lock<std::recursive_mutex> AsioExecutor::Hold() {
+std::unique_lock<LogicMutex> AsioExecutor::Hold() {
   ++waiting_;
   std::unique_lock held(logic_mutex_);
   --waiting_;
   return held;
+}
+
+void AsioExecutor::RequireLock() const {
+  FASTPATH_CHECK(!shared_.load(std::memory_order_relaxed) || logic_mutex_.held(),
+                 "an asio handler touches the logic without AsioExecutor::Hold");
 }
 
 void AsioExecutor::Borrow(absl::FunctionRef<void()> work) {

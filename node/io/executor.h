@@ -13,6 +13,7 @@
 #include <deque>
 #include <map>
 #include <mutex>
+#include <thread>
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
@@ -31,6 +32,22 @@ struct BootClock {
   static time_point now();
 };
 
+// A recursive mutex that can tell whether the calling thread has it.
+class LogicMutex {
+ public:
+  void lock();
+  bool try_lock();
+  void unlock();
+  bool held() const;
+
+ private:
+  void Enter();
+
+  std::recursive_mutex mutex_;
+  std::atomic<std::thread::id> owner_;
+  int depth_ = 0;  // Guarded by mutex_.
+};
+
 class AsioExecutor final : public Executor {
  public:
   AsioExecutor();
@@ -47,7 +64,9 @@ class AsioExecutor final : public Executor {
 
   // Each asio handler keeps this lock while it touches the logic or one of its connections.
   // Tasks and timers have it already, and never run on a borrower's thread.
-  [[nodiscard]] std::unique_lock<std::recursive_mutex> Hold();
+  [[nodiscard]] std::unique_lock<LogicMutex> Hold();
+  // Aborts if the caller lacks that lock while a borrower could come. Timers and connections call it.
+  void RequireLock() const;
   void AllowBorrowing() { lends_ = true; }  // Call it before any other thread uses the executor.
   // Runs short work on the calling thread, as if it were a task. It does nothing if the executor's
   // thread has the lock or waits for it, or after Stop.
@@ -59,9 +78,10 @@ class AsioExecutor final : public Executor {
   void RunTimers();
   void Arm();
 
-  std::recursive_mutex logic_mutex_;  // It outlives the handlers in context_.
-  std::atomic<int> waiting_ = 0;      // For that mutex.
+  LogicMutex logic_mutex_;        // It outlives the handlers in context_.
+  std::atomic<int> waiting_ = 0;  // For that mutex.
   bool lends_ = false;
+  std::atomic<bool> shared_ = false;  // It lends, and Run has not ended.
   Micros borrowed_us_ = 0;
 
   asio::io_context context_;

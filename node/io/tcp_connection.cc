@@ -42,6 +42,7 @@ struct TcpConnection::Core : std::enable_shared_from_this<Core> {
   // Updates this connection's part of the shared counts.
   void Account() { Account(unsent(), decoder.buffered_bytes()); }
   void Account(size_t waiting, size_t partial) {
+    shared->executor->RequireLock();
     shared->unsent_bytes += waiting - unsent_counted;
     shared->partial_bytes += partial - partial_counted;
     unsent_counted = waiting;
@@ -260,6 +261,7 @@ TcpConnection::TcpConnection(std::shared_ptr<TcpShared> shared, Socket socket,
 }
 
 TcpConnection::~TcpConnection() {
+  core_->shared->executor->RequireLock();
   core_->abandoned = true;
   if (core_->closed) return;
   core_->Flush();  // For a last reply, such as the reason of a refusal; never blocks.
@@ -270,6 +272,7 @@ TcpConnection::~TcpConnection() {
 }
 
 void TcpConnection::Start(Handlers handlers) {
+  core_->shared->executor->RequireLock();
   core_->handlers = std::move(handlers);
   core_->started = true;
   if (core_->unsent() > 0) core_->ScheduleFlush();

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <asio/post.hpp>
 #include <csignal>
 #include <functional>
 #include <memory>
@@ -186,6 +187,27 @@ TEST_F(ShortcutTest, NobodyBorrowsBusyOrStoppedLogic) {
   logic_.Run();
   borrow();
   EXPECT_EQ(borrowed, 1);
+}
+
+TEST_F(ShortcutTest, AHandlerThatForgetsTheLockAborts) {
+  GTEST_FLAG_SET(death_test_style, "threadsafe");
+  logic_.AllowBorrowing();
+  Open(tcp_);
+  const auto run = [this](const std::function<void()>& handler) {
+    asio::post(logic_.context(), [&] {
+      handler();
+      logic_.Stop();
+    });
+    logic_.Run();
+  };
+  EXPECT_DEATH(run([this] { logic_.At(1, [] {}); }), "without AsioExecutor::Hold");
+  EXPECT_DEATH(run([this] { logic_.Cancel(1); }), "without AsioExecutor::Hold");
+  EXPECT_DEATH(run([this] { accepted_->SendCopy("frame"); }), "without AsioExecutor::Hold");
+  run([this] {
+    const auto held = logic_.Hold();
+    logic_.Cancel(logic_.At(1, [] {}));
+    accepted_->SendCopy("frame");
+  });
 }
 
 TEST_F(ShortcutTest, TwoThreadsKeepTheOrderAndMayCloseUnderLoad) {
