@@ -40,6 +40,17 @@ foreach(suite fault_kill fault_disk fault_many_groups fault_overload fault_debug
   set_tests_properties(${suite} PROPERTIES LABELS "slow;rocksdb")
 endforeach()
 
+# A long run repeats these with the two groups and the scaled limits of a user's new cluster.
+foreach(suite kill pages transact_client transactions indexes subscription)
+  add_test(NAME fault_default_layout_${suite} COMMAND sh -c
+           "[ -n \"$FASTPATH_LONG\" ] || { echo 'skipped: only with --long'; exit 77; }; exec \"$0\""
+           ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/fault_${suite})
+  fastpath_cluster_suite(fault_default_layout_${suite})
+  fastpath_needs(fault_default_layout_${suite} ${FASTPATH_TEST_NEEDS})
+  set_tests_properties(fault_default_layout_${suite} PROPERTIES TIMEOUT 900 LABELS "slow;rocksdb" SKIP_RETURN_CODE 77
+                       ENVIRONMENT FASTPATH_DEFAULT_LAYOUT=1)
+endforeach()
+
 fastpath_test_program(operations_tests 0 fastpath_fault STARTS fastpathd fastpath)
 fastpath_test(fault_operations operations_test.cc TIMEOUT 600 LABELS slow rocksdb)
 fastpath_heavy_suite(fault_many_groups fault_growth fault_overload fault_operations)

@@ -96,7 +96,9 @@ std::vector<std::string> Cluster::ServerCommand(int node) const {
     command.insert(command.end(), {"--config", folder_.path() + "/node.toml"});
   }
   if (node == 0 && !n.started_before) {
-    command.insert(command.end(), {"--bootstrap", "--groups", std::to_string(options_.groups)});
+    command.push_back("--bootstrap");
+    if (std::getenv("FASTPATH_DEFAULT_LAYOUT") != nullptr) return command;
+    command.insert(command.end(), {"--groups", std::to_string(options_.groups)});
     return command;
   }
   for (int i = 0; i < options_.nodes; ++i) {

@@ -17,7 +17,7 @@ namespace fastpath::fault {
 struct ClusterOptions {
   std::string name;  // Names the cluster's folder.
   int nodes = 3;
-  int groups = 8;
+  int groups = 8;                    // With FASTPATH_DEFAULT_LAYOUT, the nodes choose.
   std::vector<std::string> folders;  // Each node's data; empty: below the cluster's own.
   std::string config;                // TOML configuration of every node.
   std::vector<std::string> prefix;   // Put before every server's command, to set limits.
