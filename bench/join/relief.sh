@@ -9,7 +9,6 @@ half=$((orders / 2))
 declare -A daemons=([pair]=$bin)
 [[ -z $before ]] || daemons[before]=$before
 
-# The verifier of a new daemon works for some seconds without a rest, which the warm-ups leave out.
 measure_idle() {
   daemon_bin=${daemons[$1]} resume_projection
   record "$1-idle" 0 --way sql --changes 0 --seconds "$idle" --warmup-ms 5000

@@ -19,8 +19,10 @@ class VerifyBudget {
   static constexpr int kTimePerWork = 50;
   static constexpr std::chrono::hours kRoundLimit{12};  // An alert fires after a day.
   static constexpr std::chrono::minutes kRestLimit{5};  // A turn may have waited for a transaction.
-  // Unused time is saved up to this much work, so that a few small mappings need no rest.
+  // Unused time is saved up to this much work, so that a few small mappings need no rest. A larger
+  // round saves none, or each start of a daemon would add to PostgreSQL's load for many seconds.
   static constexpr std::chrono::seconds kSavedWork{1};
+  static constexpr uint64_t kSmallRound = 20'000;
 
   bool Allows(Time now) const { return now >= due_; }
 
@@ -28,8 +30,8 @@ class VerifyBudget {
   void Charge(Time begun, Duration work, uint64_t seen, uint64_t round) {
     const double part = static_cast<double>(seen + 1) / static_cast<double>(round + 1);
     const auto share = std::chrono::duration_cast<Duration>(kRoundLimit * std::min(part, 1.0));
-    due_ = std::max(due_, begun - kTimePerWork * kSavedWork) +
-           std::min<Duration>({kTimePerWork * work, share, kRestLimit});
+    const Time earliest = round <= kSmallRound ? begun - kTimePerWork * kSavedWork : begun;
+    due_ = std::max(due_, earliest) + std::min<Duration>({kTimePerWork * work, share, kRestLimit});
   }
 
  private:

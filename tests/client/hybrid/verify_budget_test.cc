@@ -42,6 +42,14 @@ TEST(VerifyBudget, ALongPauseSavesOnlyASecondOfWork) {
   }
 }
 
+TEST(VerifyBudget, ALargeRoundRestsAfterItsFirstTurn) {
+  VerifyBudget budget;
+  const VerifyBudget::Time now(std::chrono::days{1});
+  budget.Charge(now, std::chrono::milliseconds(100), 1000, 200'000);
+  EXPECT_FALSE(budget.Allows(now + std::chrono::seconds(4)));
+  EXPECT_TRUE(budget.Allows(now + std::chrono::seconds(5)));
+}
+
 TEST(VerifyBudget, ATurnThatHasWaitedForLongEarnsALimitedRest) {
   VerifyBudget budget;
   const VerifyBudget::Time now;
