@@ -471,7 +471,12 @@ absl::Status Follower::ForwardKey(const Mappings::KeyTaker& taker, const RowChan
 absl::Status Follower::ReadItems(const BindingPtr& binding, const RowChange& change) {
   absl::StatusOr<std::vector<Seek>> seeks = SeeksOf(*binding->plan, binding->relation, change);
   if (!seeks.ok()) return seeks.status();
-  if (!relevance_.Matters(binding, change) || seeks->empty()) return absl::OkStatus();
+  // An update of the root may be meant to bring back a row that is set aside, even if a trigger
+  // changes an unread column in it.
+  const bool root = binding->relation.id == binding->plan->tables.front().relation.id;
+  const bool matters =
+      relevance_.Matters(binding, change) || (root && projector_.HasRowsSetAside(binding->name()));
+  if (!matters || seeks->empty()) return absl::OkStatus();
   if (absl::Status status = WaitForRoom(binding->name()); !status.ok()) return status;
   Projector::Done done = AddToBacklog(binding->name(), MemoryOf(*seeks));
   joins_.Add({binding, *std::move(seeks), position_, begin_.transaction, std::move(done)});

@@ -79,6 +79,12 @@ bool Asides::Touch(const std::string& mapping, const std::vector<std::string>& n
   return found;
 }
 
+bool Asides::HasAny(const std::string& mapping) {
+  std::lock_guard lock(mutex_);
+  const auto first = entries_.lower_bound(Name(mapping, ""));
+  return first != entries_.end() && first->first.first == mapping;
+}
+
 std::vector<Aside> Asides::Before(const std::string& mapping, const Position& before) {
   std::vector<Aside> notes;
   std::lock_guard lock(mutex_);

@@ -48,6 +48,7 @@ class Asides {
 
   // Call it before a row is written. True: it is set aside under one of these names.
   bool Touch(const std::string& mapping, const std::vector<std::string>& names);
+  bool HasAny(const std::string& mapping);
   // The mapping's notes that are older than `before`, without reasons.
   std::vector<Aside> Before(const std::string& mapping, const Position& before);
   // As those of AsideKeys.

@@ -90,6 +90,7 @@ class Projector {
   void SeedAlone(const std::string& mapping, client::Key key, bool gone, SeedCause cause,
                  Done done);
 
+  bool HasRowsSetAside(const std::string& mapping) { return asides_.HasAny(mapping); }
   // The mapping's notes that are older than `before`, without reasons.
   std::vector<Aside> NotesBefore(const std::string& mapping, const Position& before) {
     return asides_.Before(mapping, before);

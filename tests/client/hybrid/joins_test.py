@@ -207,6 +207,19 @@ query = '''{self.query}
 
         pair.eventually("items that can expire are written again", update_runs_the_query)
 
+    def test_an_update_of_an_unread_column_brings_back_a_row_that_is_set_aside(self):
+        self.sql(TABLES + "; ALTER TABLE {s}.orders ADD seen int, ADD note text, REPLICA IDENTITY FULL")
+        self.run_pair("SELECT o.id, o.note, a.name FROM {s}.orders o JOIN {s}.accounts a ON a.id = o.account_id",
+                      more="protect = true\n[verify]\nrows_per_second = 0")
+        self.wait_until_live()
+        for name in ("own", "more"):
+            _world.fastpath.do("item", "update", self.name, "--key", "1", "--set", f'{name}="{"x" * 120_000}"')
+        self.sql("UPDATE {s}.orders SET note = repeat('n', 200000) WHERE id = 1")
+        pair.eventually("the row is set aside", lambda: "id=1" in self.daemon.run("set-aside").stdout)
+        _world.fastpath.do("item", "update", self.name, "--key", "1", "--remove", "own", "--remove", "more")
+        self.sql("UPDATE {s}.orders SET seen = 1 WHERE id = 1")
+        self.equal()
+
     def test_any_update_of_a_root_brings_an_unprotected_item_back(self):
         self.sql(TABLES + "; ALTER TABLE {s}.orders ADD seen int")
         self.run_pair(more="[verify]\nrows_per_second = 0")
