@@ -213,9 +213,10 @@ std::string Rounds::WhyHopeless() {
 
 // An answer also ends the barriers with lower numbers, and another epoch's have asked again.
 void Rounds::AddAskLocked(const std::string& table, const Ask& ask) {
-  const uint64_t alone = ask.reads.empty() || ask.form == AskForm::kReads ? 0 : ask.only.front();
+  std::set<uint64_t> awaited;
+  if (ask.form != AskForm::kReads) awaited.insert(ask.reads.begin(), ask.reads.end());
   const auto [place, added] =
-      asks_.try_emplace({table, !ask.only.empty(), ask.form, ask.filled, alone}, ask);
+      asks_.try_emplace({table, !ask.only.empty(), ask.form, ask.filled, std::move(awaited)}, ask);
   Ask& known = place->second;
   if (!added && ask.barrier.epoch() != known.barrier.epoch()) {
     if (ask.came > known.came) known = ask;
@@ -224,7 +225,8 @@ void Rounds::AddAskLocked(const std::string& table, const Ask& ask) {
     known.came = std::min(known.came, ask.came);
     known.only.insert(known.only.end(), ask.only.begin(), ask.only.end());
     known.keys.insert(known.keys.end(), ask.keys.begin(), ask.keys.end());
-    known.reads.insert(known.reads.end(), ask.reads.begin(), ask.reads.end());
+    if (ask.form == AskForm::kReads)
+      known.reads.insert(known.reads.end(), ask.reads.begin(), ask.reads.end());
   }
   asked_.notify_one();
 }

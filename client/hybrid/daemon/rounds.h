@@ -16,6 +16,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <stop_token>
 #include <string>
 #include <tuple>
@@ -60,9 +61,10 @@ class Rounds {
     std::vector<uint64_t> reads = {};               // As in WaitRoom::Barrier.
   };
   // Asks can share an answer if they agree in the table, in having keys, in `form` and in `filled`.
-  // One that waits for its `reads` has its barrier's number, since it must wait for no others.
+  // Those that wait for their `reads` must also agree in these, so that they wait for no others.
   using Asks =
-      std::map<std::tuple<std::string, bool, AskForm, std::vector<uint64_t>, uint64_t>, Ask>;
+      std::map<std::tuple<std::string, bool, AskForm, std::vector<uint64_t>, std::set<uint64_t>>,
+               Ask>;
   // A barrier that names a read of an index or a part of a scan, and has its commits.
   struct IndexAsk {
     std::string table;
