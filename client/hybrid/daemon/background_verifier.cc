@@ -32,6 +32,11 @@ VerifyOptions BackgroundOptions(PostgresOptions postgres, const PairConfig& conf
   return options;
 }
 
+// A small mapping's round ends soon, so it reports no progress.
+uint64_t TenthsOf(uint64_t rows, uint64_t all) {
+  return all < VerifyBudget::kSmallRound / 2 ? 0 : 10 * rows / all;
+}
+
 bool CanBeVerified(const std::optional<MappingRecord>& record) {
   return record && record->state == MappingRecord::State::kLive && !record->sweep;
 }
@@ -227,6 +232,8 @@ absl::Status BackgroundVerifier::Save(Entry& entry, const Found& found, const Ve
                                      round.drifted || record.drifted);
     }
     if (place == nullptr) return status;  // The next turn finds them again.
+    if (TenthsOf(place->rows, entry.rows) > TenthsOf(round.place.rows, entry.rows))
+      spdlog::info("verifying mapping={} rows={} expected={}", name, place->rows, entry.rows);
     round.place = *place;
   }
   if (!status.ok()) return status;
