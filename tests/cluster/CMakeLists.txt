@@ -28,6 +28,11 @@ fastpath_heavy_suite(cluster_deployment)
 set_tests_properties(cluster_deployment PROPERTIES TIMEOUT 600 LABELS "slow;rocksdb" ENVIRONMENT
   "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>;FASTPATH_SHIFTED_CLOCK=$<TARGET_FILE:release_shifted_clock>")
 set_property(TEST cluster_deployment APPEND PROPERTY ENVIRONMENT "FASTPATH_CRASH_SHIM=$<TARGET_FILE:fastpath_crash_shim>")
+add_test(NAME cluster_openssh COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/deployment/openssh_test.py)
+fastpath_cluster_suite(cluster_openssh)
+set_tests_properties(cluster_openssh PROPERTIES TIMEOUT 600 LABELS "slow;rocksdb" ENVIRONMENT
+  "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>;FASTPATH_CRASH_SHIM=$<TARGET_FILE:fastpath_crash_shim>")
+fastpath_needs(cluster_openssh PACKAGES system openssh)
 foreach(suite launcher older_disks operating)
   add_test(NAME cluster_regions_${suite} COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/regions/${suite}_test.py)
   fastpath_cluster_suite(cluster_regions_${suite})

@@ -58,6 +58,8 @@ gateway_python(budgets budgets repeated_tokens)
 gateway_python(bundles bundles)
 fastpath_needs(gateway_python_bundles PACKAGES haproxy)
 gateway_python(abandoned abandoned_calls)
+gateway_python(cli aws_cli)
+fastpath_needs(gateway_python_cli PACKAGES awscli)
 gateway_python(terraform terraform)
 gateway_python(faults threads retry_once kill_leader)
 # It starts regions instead of the harness's cluster.

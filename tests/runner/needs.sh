@@ -52,6 +52,8 @@ install_from_conda_for() {
         install_from_conda 'the newest boto3' python-newest python boto3 pynamodb opentelemetry-sdk wrapt sentry-sdk aws-xray-sdk vcrpy ;;
       python-setups) [[ -z ${FASTPATH_LONG:-} ]] ||
         install_from_conda 'Python 3.10 with Datadog' python-setups python=3.10 boto3 ddtrace=1.17 'moto>=5' gevent eventlet pyinstaller ;;
+      awscli) [[ -z ${FASTPATH_LONG:-} ]] || install_from_conda "AWS's CLI" awscli 'awscli>=2.13' ;;
+      openssh) [[ -z ${FASTPATH_LONG:-} ]] || install_from_conda OpenSSH openssh openssh ;;
       moto) [[ -n ${FASTPATH_MOTO:-} ]] || install_from_conda moto moto 'moto>=5.1' flask flask-cors ;;
       tofu) [[ -n ${FASTPATH_TERRAFORM:-} ]] ||
         install_from_conda "OpenTofu with AWS's provider" tofu opentofu=1.11.5 terraform-provider-aws=6.46.0 ;;

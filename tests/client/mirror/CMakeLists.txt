@@ -19,4 +19,5 @@ set_tests_properties(client_mirror_moving PROPERTIES TIMEOUT 900 LABELS "slow;ro
   ENVIRONMENT "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>;PYTHONPATH=${modules}")
 fastpath_cluster_suite(client_mirror_moving)
 fastpath_needs(client_mirror_moving PACKAGES javascript tofu)
+fastpath_needs(client_mirror_cut_over PACKAGES awscli)
 fastpath_needs(client_mirror_others PACKAGES javascript moto)

@@ -12,6 +12,7 @@ import unittest
 from collections.abc import Callable
 from typing import Any
 
+import aws_cli
 import effort
 import node
 from proxies import Aws, Json, Proxy
@@ -455,6 +456,30 @@ class Services(Day):
         self.check_items(self.ledger, self.old, self.new)
         (self.folder / "aws").write_text("#!/bin/sh\nexit 253", encoding="utf-8")
         self.assertIn("exited with 253", mirror.do("run", code=1))  # After the code 2, systemd would not try again.
+
+    @aws_cli.needed
+    def test_the_real_cli_gives_its_key_to_the_documented_profiles(self) -> None:
+        unit = (node.ROOT / "cluster/package/fastpath-mirror@.service").read_text(encoding="utf-8")
+        page = (node.ROOT / "client/triggers/README.md").read_text(encoding="utf-8")
+        name, secret = self.old.key_file.read_text(encoding="utf-8").split()
+        # These take the place of a role, so that the CLI asks no other host. Only the CLI reads ~/.boto.
+        key = f"aws_access_key_id = {name}\naws_secret_access_key = {secret}\n"
+        for profile, config, boto in (("default", "\n".join(re.findall(r"^#   (\[.*|\w+ = .*)", unit, re.M)), f"[Credentials]\n{key}"),
+                                      ("prod", re.findall("```ini\n(.*?)```", page, re.S)[0] + f"[profile source]\n{key}", "")):
+            mirror = self.begin(f"cli_{profile}")
+            with self.subTest(profile), self.own:
+                home = self.folder / profile
+                (home / ".aws").mkdir(parents=True)
+                (home / ".aws/config").write_text(config, encoding="utf-8")
+                (home / ".boto").write_text(boto, encoding="utf-8")
+                mirror.variables = {each: value for each, value in mirror.variables.items() if not re.match("AWS_|.*FROM_KEY_FILE", each)}
+                mirror.variables |= dict(HOME=str(home), PATH=str(home), AWS_EC2_METADATA_DISABLED="true")
+                if profile != "default":
+                    mirror.variables["AWS_PROFILE"] = profile
+                self.assertIn("exited with 127", mirror.do("run", "--once", code=1))  # There is no key without the CLI.
+                mirror.variables["PATH"] = f"{aws_cli.FOLDER}:/usr/bin:/bin"
+                self.follow()
+                self.check_items(self.ledger, self.old, self.new)
 
     def await_line(self, process: subprocess.Popen[bytes], text: str) -> None:
         assert process.stderr
