@@ -337,9 +337,8 @@ def check_cases(tree):
             known.update(f"{a}.{b}" for a, b in
                          re.findall(r"^TEST(?:_F|_P)?\(\s*(\w+),\s*(\w+)\)", text, re.M))
             known.update(re.findall(r"(?:fastpath_test\(|add_test\(NAME )\s*(\w+)", text))
-    for number, tests in re.findall(r"^\| *(R?\d+) *\|[^|]*\|([^|]*)\|", design, re.M):
-        if number.isdigit():
-            numbers.append(int(number))
+    for number, tests in re.findall(r"^\| *(\d+) *\|[^|]*\|([^|]*)\|", design, re.M):
+        numbers.append(int(number))
         for test in re.findall(r"`([^`]+)`", tests):
             if not fnmatch.filter(known, test) and "tests/" + test not in tree.paths:
                 yield f"tests/DESIGN.md: case {number}: there is no test {test}"
