@@ -39,6 +39,12 @@ target_link_libraries(fastpath_formats PUBLIC fastpath_model simdjson::simdjson 
                       PRIVATE ZLIB::ZLIB)
 fastpath_above_model(fastpath_formats)
 
+# PartiQL's conditions, for the gateway and for `fastpath --where`.
+file(GLOB partiql CONFIGURE_DEPENDS partiql/*.cc)
+add_library(fastpath_partiql STATIC ${partiql})
+target_link_libraries(fastpath_partiql PUBLIC fastpath_model)
+fastpath_above_model(fastpath_partiql)
+
 # HTTP, keys and signing for the services of AWS.
 find_package(CURL REQUIRED)
 find_package(EXPAT REQUIRED)

@@ -32,7 +32,7 @@ find_package(OpenSSL REQUIRED COMPONENTS Crypto)
 find_package(ZLIB REQUIRED)
 file(GLOB_RECURSE gateway CONFIGURE_DEPENDS gateway/*.cc)
 add_library(fastpath_gateway STATIC ${gateway})
-target_link_libraries(fastpath_gateway PUBLIC fastpath_backup
+target_link_libraries(fastpath_gateway PUBLIC fastpath_backup fastpath_partiql
                       PRIVATE fastpath_partition OpenSSL::Crypto ZLIB::ZLIB)
 fastpath_above_model(fastpath_gateway)
 

@@ -63,8 +63,8 @@ ROOMS = {
                            "storage", "raft", "client/monitoring"),
                     libraries=("absl", "protobuf", "asio", "spdlog", "prometheus", "posix")),
     # A client inside the node: node/gateway/DESIGN.md says why.
-    "node/gateway": dict(rooms=("client", "client/backup", "client/formats", "client/internal", "partition", "pure",
-                                "raft"),
+    "node/gateway": dict(rooms=("client", "client/backup", "client/formats", "client/internal", "client/partiql", "partition",
+                                "pure", "raft"),
                          libraries=("absl", "protobuf", "simdjson", "openssl", "beast", "zlib")),
     "node": dict(rooms=("node/io", "node/gateway", "client/internal", "client/usage", "partition", "pure", "storage",
                         "raft", "client/process"),
@@ -81,6 +81,7 @@ ROOMS = {
     "client/example": dict(rooms=(), libraries=("fastpath",)),
     "client/formats": dict(rooms=("pure",), libraries=("absl", "protobuf", "simdjson", "zlib", "posix")),
     "client/aws": dict(rooms=("client/formats", "client/names", "pure"), libraries=("absl", "curl", "expat", "posix")),
+    "client/partiql": dict(rooms=("pure",), libraries=("absl", "protobuf")),
     "client/rollout": dict(rooms=(), libraries=()),
     "client/mirror": dict(rooms=("client/aws", "client/formats", "client/rollout", "pure"), libraries=("absl", "posix")),
     "client/monitoring": dict(rooms=("pure",), libraries=("absl", "asio", "beast", "prometheus")),
@@ -88,7 +89,7 @@ ROOMS = {
                           libraries=("absl", "protobuf", "openssl", "zlib", "posix")),
     "client/cli": dict(rooms=("client", "client/primitives", "client/streams", "client/backup", "client/formats",
                               "client/aws", "client/mirror", "client/monitoring", "client/triggers", "client/usage", "pure",
-                              "client/process", "client/rollout", "client/names"),
+                              "client/process", "client/rollout", "client/names", "client/partiql"),
                        libraries=("absl", "protobuf", "cli11", "posix")),
     "client/triggers": dict(rooms=("client", "client/primitives", "client/streams", "client/backup", "client/formats",
                                    "client/aws", "client/monitoring", "client/rollout", "pure"),
@@ -180,7 +181,7 @@ GENERATED = {"partition/command.pb.h": ("partition/api.pb.h",),
              "single_table_example.h": ("fastpath/client.h",)}
 
 # (reason, pattern in code without comments and strings, rooms where it is banned)
-_LOGIC = ("raft", "pure", "partition", "node", "node/gateway", "client/internal", "client/rollout")
+_LOGIC = ("raft", "pure", "partition", "node", "node/gateway", "client/internal", "client/partiql", "client/rollout")
 BANNED = [
     ("a clock: time is an argument or the Clock port",
      re.compile(r"\b(system_clock|steady_clock|high_resolution_clock|clock_gettime|gettimeofday)\b"

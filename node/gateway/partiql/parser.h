@@ -8,12 +8,27 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "node/gateway/partiql/where.h"
+#include "client/partiql/key_ranges.h"
+#include "client/partiql/where.h"
 #include "partition/api.pb.h"
 #include "partition/expression/parse.h"
 #include "partition/model/value.h"
 
 namespace fastpath::node::gateway::partiql {
+
+using client::partiql::AllOf;
+using client::partiql::CheckKeyType;
+using client::partiql::Conjuncts;
+using client::partiql::EqualValues;
+using client::partiql::FindKeyRanges;
+using client::partiql::FixesAttribute;
+using client::partiql::IsNameToken;
+using client::partiql::KeyRanges;
+using client::partiql::ParseWhere;
+using client::partiql::PartitionRanges;
+using client::partiql::PathTo;
+using client::partiql::Terms;
+using client::partiql::Token;
 
 // The paths that a SELECT returns, by their names in the result. Empty: the whole item.
 using Columns = std::map<std::string, api::Path>;

@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/partiql/key_ranges.h"
 #include "node/gateway/items/index_reads.h"
-#include "node/gateway/partiql/key_ranges.h"
 #include "partition/expression/evaluate.h"
 #include "partition/expression/flat.h"
 #include "partition/expression/path.h"

@@ -1,12 +1,12 @@
-#include "node/gateway/partiql/where.h"
+#include "client/partiql/where.h"
 
 #include <optional>
 #include <utility>
 #include <variant>
 
-#include "node/gateway/partiql/predicates.h"
+#include "client/partiql/predicates.h"
 
-namespace fastpath::node::gateway::partiql {
+namespace fastpath::client::partiql {
 namespace {
 
 // A predicate that is compared with a path or another predicate is needed twice. This bounds the
@@ -221,4 +221,4 @@ std::vector<std::string_view> EqualValues(const api::Condition& test,
   return values;
 }
 
-}  // namespace fastpath::node::gateway::partiql
+}  // namespace fastpath::client::partiql

@@ -1,4 +1,4 @@
-#include "node/gateway/partiql/lexer.h"
+#include "client/partiql/lexer.h"
 
 #include <algorithm>
 #include <utility>
@@ -6,10 +6,10 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "node/gateway/http/views.h"
+#include "partition/expression/rules.h"
 #include "partition/model/encoded.h"
 
-namespace fastpath::node::gateway::partiql {
+namespace fastpath::client::partiql {
 namespace {
 
 constexpr size_t kShownTokenBytes = 64;  // Longer tokens are not repeated in messages.
@@ -20,7 +20,7 @@ bool BeginsWord(unsigned char c) { return absl::ascii_isalpha(c) || c == '_' || 
 
 bool Token::Is(std::string_view spelling) const {
   return (kind == Kind::kWord || kind == Kind::kSymbol) &&
-         absl::EqualsIgnoreCase(text, Absl(spelling));
+         absl::EqualsIgnoreCase(text, expression::ToAbsl(spelling));
 }
 
 Lexer::Lexer(std::string_view text) : text_(text) {
@@ -45,7 +45,7 @@ bool Lexer::AcceptCall(std::string_view function) {
 }
 
 void Lexer::Expect(std::string_view spelling) {
-  if (!Accept(spelling)) FailExpecting(Absl(spelling));
+  if (!Accept(spelling)) FailExpecting(expression::ToAbsl(spelling));
 }
 
 void Lexer::Fail(size_t offset, absl::string_view why) {
@@ -53,9 +53,8 @@ void Lexer::Fail(size_t offset, absl::string_view why) {
   const std::string_view before = text_.substr(0, offset);
   const std::string_view line = before.substr(before.rfind('\n') + 1);
   status_ = absl::InvalidArgumentError(
-      absl::StrCat("Statement wasn't well formed, can't be processed: ", why, " at line ",
-                   1 + std::count(before.begin(), before.end(), '\n'), ", column ",
-                   1 + model::Utf16Units(line)));
+      absl::StrCat(kMalformed, why, " at line ", 1 + std::count(before.begin(), before.end(), '\n'),
+                   ", column ", 1 + model::Utf16Units(line)));
   at_ = text_.size();
   next_ = after_next_ = Token();
 }
@@ -150,4 +149,4 @@ bool Lexer::Skip(std::string_view prefix) {
   return true;
 }
 
-}  // namespace fastpath::node::gateway::partiql
+}  // namespace fastpath::client::partiql

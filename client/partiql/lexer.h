@@ -9,7 +9,10 @@
 
 #include "absl/status/status.h"
 
-namespace fastpath::node::gateway::partiql {
+namespace fastpath::client::partiql {
+
+// Every error of a lexer begins with these words of DynamoDB.
+inline constexpr char kMalformed[] = "Statement wasn't well formed, can't be processed: ";
 
 struct Token {
   enum class Kind { kEnd, kWord, kQuotedName, kString, kNumber, kSymbol };
@@ -56,4 +59,4 @@ class Lexer {
   absl::Status status_;
 };
 
-}  // namespace fastpath::node::gateway::partiql
+}  // namespace fastpath::client::partiql

@@ -11,7 +11,7 @@
 #include "partition/api.pb.h"
 #include "partition/model/key_schema.h"
 
-namespace fastpath::node::gateway::partiql {
+namespace fastpath::client::partiql {
 
 inline constexpr size_t kPartitionKeysLimit = 100;
 // A partition key that would need more than its share of these is read as a whole.
@@ -34,4 +34,4 @@ bool FixesAttribute(const api::Condition& where, const std::string& attribute);
 // InvalidArgument: the encoded value has another type than the key.
 absl::Status CheckKeyType(const api::KeyAttribute& key, std::string_view value);
 
-}  // namespace fastpath::node::gateway::partiql
+}  // namespace fastpath::client::partiql

@@ -5,10 +5,10 @@
 #include <string>
 #include <vector>
 
-#include "node/gateway/partiql/terms.h"
+#include "client/partiql/terms.h"
 #include "partition/api.pb.h"
 
-namespace fastpath::node::gateway::partiql {
+namespace fastpath::client::partiql {
 
 // Conditions that must all hold. None of them is an AND.
 using Conjuncts = std::vector<api::Condition>;
@@ -25,4 +25,4 @@ bool IsAttribute(const api::Operand& operand, const std::string& attribute);
 // The encoded values of `attribute = value` or `attribute IN [values]`. Empty for other conditions.
 std::vector<std::string_view> EqualValues(const api::Condition& test, const std::string& attribute);
 
-}  // namespace fastpath::node::gateway::partiql
+}  // namespace fastpath::client::partiql

@@ -1,4 +1,4 @@
-#include "node/gateway/partiql/terms.h"
+#include "client/partiql/terms.h"
 
 #include <algorithm>
 
@@ -6,7 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "partition/model/codec.h"
 
-namespace fastpath::node::gateway::partiql {
+namespace fastpath::client::partiql {
 namespace {
 
 // As names, these need quotes.
@@ -191,4 +191,4 @@ std::vector<model::Value> Terms::ValuesUntil(std::string_view close, int depth) 
   return values;
 }
 
-}  // namespace fastpath::node::gateway::partiql
+}  // namespace fastpath::client::partiql

@@ -1,4 +1,4 @@
-#include "node/gateway/partiql/key_ranges.h"
+#include "client/partiql/key_ranges.h"
 
 #include <algorithm>
 #include <map>
@@ -7,11 +7,11 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "node/gateway/partiql/where.h"
+#include "client/partiql/where.h"
 #include "partition/model/key.h"
 #include "partition/model/key_range.h"
 
-namespace fastpath::node::gateway::partiql {
+namespace fastpath::client::partiql {
 namespace {
 
 using Candidates = std::optional<std::set<std::string_view>>;  // Nullopt: any value.
@@ -285,4 +285,4 @@ absl::Status CheckKeyType(const api::KeyAttribute& key, std::string_view value) 
       "Key attribute's data type should match its data type in table's schema: Key ", key.name()));
 }
 
-}  // namespace fastpath::node::gateway::partiql
+}  // namespace fastpath::client::partiql

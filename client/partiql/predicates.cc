@@ -1,4 +1,4 @@
-#include "node/gateway/partiql/predicates.h"
+#include "client/partiql/predicates.h"
 
 #include <algorithm>
 #include <string>
@@ -9,7 +9,7 @@
 #include "partition/expression/rules.h"
 #include "partition/model/codec.h"
 
-namespace fastpath::node::gateway::partiql {
+namespace fastpath::client::partiql {
 namespace {
 
 using ValueTypes = std::vector<model::Type>;
@@ -161,4 +161,4 @@ api::Condition ParseIs(Terms& in, Term term) {
   return NegatedIf(negated, HasTypeOf(term, ParseType(in)));
 }
 
-}  // namespace fastpath::node::gateway::partiql
+}  // namespace fastpath::client::partiql

@@ -7,11 +7,11 @@
 #include <utility>
 #include <vector>
 
-#include "node/gateway/partiql/lexer.h"
+#include "client/partiql/lexer.h"
 #include "partition/api.pb.h"
 #include "partition/model/value.h"
 
-namespace fastpath::node::gateway::partiql {
+namespace fastpath::client::partiql {
 
 // Of parentheses, NOT, functions and literals. It bounds the parser's recursion.
 inline constexpr int kNestingLimit = 100;
@@ -54,4 +54,4 @@ class Terms : public Lexer {
   size_t used_ = 0;
 };
 
-}  // namespace fastpath::node::gateway::partiql
+}  // namespace fastpath::client::partiql

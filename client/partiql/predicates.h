@@ -6,10 +6,10 @@
 #include <variant>
 #include <vector>
 
-#include "node/gateway/partiql/terms.h"
+#include "client/partiql/terms.h"
 #include "partition/api.pb.h"
 
-namespace fastpath::node::gateway::partiql {
+namespace fastpath::client::partiql {
 
 // A part of a WHERE clause. Only the token after it tells which kind was needed.
 using Term = std::variant<api::Operand, api::Condition>;
@@ -31,4 +31,4 @@ api::Condition AnyOf(std::vector<api::Condition> parts);
 // Parses the rest of `term IS [NOT] type`, after IS.
 api::Condition ParseIs(Terms& in, Term term);
 
-}  // namespace fastpath::node::gateway::partiql
+}  // namespace fastpath::client::partiql
