@@ -22,7 +22,7 @@ if(FASTPATH_CLIENT_ONLY)
   return()
 endif()
 
-set(FASTPATH_COLD "client/(monitoring|process|rollout|usage)/" "client/cli/([a-z_]*[.]cc|backup/|cluster/|keys/|mirror/|import/import[.]cc)"
+set(FASTPATH_COLD "client/(monitoring|process|rollout|usage)/" "client/cli/([a-z_]*[.]cc|backup/|bulk/|cluster/|keys/|mirror/|import/import[.]cc)"
                   "client/hybrid/(commands|modes|setup)/" "client/hybrid/sql/(check_sql|report|schema|upkeep)[.]cc")
 
 # The C++ lines of the top README.md.
@@ -91,19 +91,19 @@ add_library(fastpath_mirror STATIC ${mirror})
 target_link_libraries(fastpath_mirror PUBLIC fastpath_aws fastpath_rollout)
 fastpath_above_model(fastpath_mirror)
 
-# Help for wrong command lines, in all three programs.
+# Help, completion and advice on wrong command lines, in all three programs.
 find_package(CLI11 REQUIRED)
-add_library(fastpath_usage STATIC usage/guess.cc usage/usage.cc)
+add_library(fastpath_usage STATIC usage/guess.cc usage/help.cc usage/usage.cc)
 target_link_libraries(fastpath_usage PUBLIC fastpath_model CLI11::CLI11)
 fastpath_above_model(fastpath_usage)
 
 # fastpath: the command line. Its parts are a library, so that tests reach them.
-file(GLOB cli CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/cli/*.cc cli/backup/*.cc cli/keys/*.cc
+file(GLOB cli CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/cli/*.cc cli/backup/*.cc cli/bulk/*.cc cli/keys/*.cc
      ${CMAKE_CURRENT_SOURCE_DIR}/cli/cluster/*.cc ${CMAKE_CURRENT_SOURCE_DIR}/cli/import/*.cc cli/mirror/*.cc)
 list(REMOVE_ITEM cli ${CMAKE_CURRENT_SOURCE_DIR}/cli/main.cc)
 add_library(fastpath_cli STATIC ${cli})
 target_link_libraries(fastpath_cli PUBLIC fastpath_backup fastpath_triggers CLI11::CLI11
-                      PRIVATE fastpath_mirror fastpath_monitoring fastpath_process fastpath_usage)
+                      PRIVATE fastpath_mirror fastpath_monitoring fastpath_partiql fastpath_process fastpath_usage)
 fastpath_above_model(fastpath_cli)
 add_executable(fastpath cli/main.cc)
 target_link_libraries(fastpath PRIVATE fastpath_cli fastpath_build_version)

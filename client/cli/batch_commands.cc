@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/cli/commands.h"
 #include "client/cli/key_text.h"
+#include "client/cli/surprises.h"
 #include "client/formats/spelling.h"
 
 namespace fastpath::client::cli {
@@ -92,7 +93,8 @@ Exit BatchGet(Context& context, const BatchArguments& arguments) {
     if (!got->items[i].item) continue;
     JsonWriter json;
     json.BeginObject().Name("table").String(keys[i].table).Name("item");
-    PrintLine(json.Item(*got->items[i].item, context.dialect()).EndObject().text());
+    PrintLine(
+        json.Item(*got->items[i].item, context.DialectFor(*got->items[i].item)).EndObject().text());
   }
   for (const BatchLeft& left : got->unprocessed) {
     PrintWhy("unprocessed", (*lines)[left.index], left.why);
@@ -121,6 +123,8 @@ bool AddBatchWrite(Context& context, std::string_view rest, WriteBatch& batch, E
     PrintError(std::string(item.status().message()));
     return false;
   }
+  WarnIfTyped(context, "the item", *item);
+  WarnOfExpiry(context, table, *item);
   batch.Put(table, *std::move(item));
   return true;
 }

@@ -1,11 +1,19 @@
 #include "client/cli/command_line.h"
 
+#include <unistd.h>
+
 #include <algorithm>
+#include <cstdio>
 #include <string>
 
+#include "client/cli/advice.h"
 #include "client/cli/backup/commands.h"
 #include "client/cli/commands.h"
+#include "client/cli/completion.h"
+#include "client/cli/examples.h"
 #include "client/cli/mirror/commands.h"
+#include "client/cli/profile.h"
+#include "client/cli/surprises.h"
 #include "client/usage/usage.h"
 
 namespace fastpath::client::cli {
@@ -15,6 +23,9 @@ constexpr char kMainFooter[] =
     R"(Items are JSON: strings, numbers (all digits are kept), true, false, null, lists
 and objects. --typed reads and writes DynamoDB's JSON ({"S":"x"}, {"N":"1"}, {"B":"base64"},
 {"SS":["a"]}), which also has binary values and sets.
+
+--profile NAME chooses a cluster. It reads ~/.config/fastpath/NAME, which has lines like
+FASTPATH_ENDPOINTS=db1:7400, FASTPATH_TLS_CA=ca.crt and FASTPATH_KEY_FILE=reader.key.
 
 Exit codes:
   0  ok
@@ -27,12 +38,21 @@ Exit codes:
 }  // namespace
 
 int RunCommandLine(int argc, char** argv, const char* version) {
+  // Any help fits into it, so the last flush sees the reason of a failed write.
+  static char output_buffer[16 << 10];
+  if (!IsTerminal(STDOUT_FILENO)) std::setvbuf(stdout, output_buffer, _IOFBF, sizeof output_buffer);
   CLI::App app("Fastpath: a replicated key-value store. Tables of typed items, by key.",
                "fastpath");
   Context context;
   char** const dashes = std::find(argv, argv + argc, std::string("--"));
   if (dashes != argv + argc) context.after_dashes.assign(dashes + 1, argv + argc);
   Exit exit = kOk;
+  // A script's unset variable must not select another server, or no encryption.
+  const auto not_empty = [](const std::string& text) { return text.empty() ? "it is empty" : ""; };
+  app.add_option("--profile", context.profile,
+                 "A name in ~/.config/fastpath, or a path: it replaces all connection variables")
+      ->envname("FASTPATH_PROFILE")
+      ->check(not_empty);
   app.add_option("--endpoints", context.endpoints, "Nodes of the cluster: host:port,...")
       ->envname("FASTPATH_ENDPOINTS")
       ->delimiter(',')
@@ -57,8 +77,6 @@ int RunCommandLine(int argc, char** argv, const char* version) {
   app.add_flag("--typed", context.typed, "Items in DynamoDB's typed JSON");
   app.add_option("--key-file", context.key_file,
                  "File of the access key; without it $FASTPATH_KEY or $FASTPATH_KEY_FILE");
-  // A script's unset variable must not select another server, or no encryption.
-  const auto not_empty = [](const std::string& text) { return text.empty() ? "it is empty" : ""; };
   app.add_option("--s3-endpoint", context.s3_endpoint,
                  "URL of the server for s3:// paths; without it as AWS's variables and files say")
       ->check(not_empty);
@@ -95,7 +113,20 @@ int RunCommandLine(int argc, char** argv, const char* version) {
   AddRegionCommands(app, context, exit);
   AddKeyCommands(app, context, exit);
   AddDebug(app, context, exit);
-  return Written(usage::Parse(app, argc, argv) == usage::Parsed::kWrong ? kUsage : exit);
+  AddCompletion(app);
+  if (argc == 3 && argv[1] == std::string(kCompleteWord)) {
+    PrintCompletions(app, context, argv[2]);
+    return kOk;
+  }
+  const auto prepare = [&] {
+    UseProfile(app, context);
+    context.connection_options = ConnectionOptions(app);
+    WarnOfOptions(app);
+  };
+  if (usage::Parse(app, argc, argv, {HelpExamples(), prepare}) == usage::Parsed::kWrong)
+    exit = kUsage;
+  if (exit != kOk) AdviseOnFailure(app, context);
+  return Written(exit);
 }
 
 }  // namespace fastpath::client::cli

@@ -11,7 +11,10 @@
 #include <vector>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
 #include "client/cli/endpoints.h"
 #include "client/formats/encoding.h"
 #include "partition/model/printable.h"
@@ -31,6 +34,23 @@ void WriteRaw(std::FILE* to, std::string_view text) {
 std::string Coloured(int fd, const char* code, std::string_view text) {
   if (!IsTerminal(fd) || std::getenv("NO_COLOR") != nullptr) return std::string(text);
   return absl::StrCat("\033[", code, "m", std::string(text), "\033[0m");
+}
+
+// The cells that UTF-8 takes on a terminal. It knows the common combining and wide characters.
+size_t ShownWidth(std::string_view text) {
+  size_t width = 0;
+  for (size_t at = 0; at < text.size();) {
+    const auto first = static_cast<unsigned char>(text[at++]);
+    const int more = first >= 0xf0 ? 3 : first >= 0xe0 ? 2 : first >= 0xc0 ? 1 : 0;
+    uint32_t code = more == 0 ? first : first & (0x3fu >> more);
+    for (int i = 0; i < more && at < text.size(); ++i) code = code << 6 | (text[at++] & 0x3f);
+    const auto in = [code](uint32_t low, uint32_t high) { return code >= low && code <= high; };
+    if (in(0x300, 0x36f) || in(0x200b, 0x200d) || in(0xfe00, 0xfe0f)) continue;
+    const bool wide = in(0x1100, 0x115f) || in(0x2e80, 0xa4cf) || in(0xac00, 0xd7a3) ||
+                      in(0xf900, 0xfaff) || in(0xff00, 0xff60) || in(0x1f300, 0x3fffd);
+    width += wide ? 2 : 1;
+  }
+  return width;
 }
 
 std::map<std::string, std::string> AddressesOrExit(const std::vector<std::string>& lists) {
@@ -60,6 +80,9 @@ Client& Context::client() {
     absl::StatusOr<Client> connected = Client::Connect(std::move(options));
     if (!connected.ok()) {
       PrintError(std::string(connected.status().message()));
+      if (absl::StrContains(connected.status().message(), "endpoint \"http")) {
+        PrintNote(absl::StrCat("That is an address for HTTP. ", kClientPortAdvice));
+      }
       std::exit(kUsage);
     }
     client_ = *std::move(connected);
@@ -70,6 +93,33 @@ Client& Context::client() {
 const Result<api::Map>& Context::map() {
   if (!map_) map_.emplace(client().ClusterMap().Wait());
   return *map_;
+}
+
+std::string Context::place() const {
+  return profile.empty() ? absl::StrJoin(endpoints, ",") : profile;
+}
+
+Dialect Context::DialectFor(const Item& item) const {
+  const std::string lossy = typed || warned_of_loss ? "" : Lossy(item);
+  if (lossy.empty()) return dialect();
+  warned_of_loss = true;
+  PrintWarning(absl::StrCat("\"", lossy,
+                            "\" holds a set or a binary value, which plain JSON shows as a list or "
+                            "string. To write it back unchanged, use --typed in both commands"));
+  return dialect();
+}
+
+std::string WordForShell(const std::string& word) {
+  const auto plain = [](char c) {
+    return absl::ascii_isalnum(c) || absl::StrContains("_-.,/:", c);
+  };
+  if (!word.empty() && std::ranges::all_of(word, plain)) return word;
+  return absl::StrCat("'", absl::StrReplaceAll(word, {{"'", "'\\''"}}), "'");
+}
+
+uint64_t NowSeconds() {
+  const auto now = std::chrono::system_clock::now().time_since_epoch();
+  return static_cast<uint64_t>(std::chrono::duration_cast<std::chrono::seconds>(now).count());
 }
 
 bool IsTerminal(int fd) { return isatty(fd) != 0; }
@@ -83,6 +133,8 @@ void PrintLine(std::string_view text, std::string_view good_end) {
 }
 
 void PrintNote(std::string_view text) { WriteRaw(stderr, model::Printable(text) + "\n"); }
+
+void PrintWarning(std::string_view text) { PrintNote("warning: " + std::string(text)); }
 
 void PrintError(std::string_view text) {
   WriteRaw(stderr, absl::StrCat(Coloured(STDERR_FILENO, kRed, "error:"), " ",
@@ -99,17 +151,21 @@ Exit Written(Exit exit) {
 }
 
 void PrintColumns(std::vector<std::vector<std::string>> rows) {
+  const bool terminal = IsTerminal(STDOUT_FILENO);
+  const auto width = [terminal](const std::string& cell) {
+    return terminal ? ShownWidth(cell) : cell.size();
+  };
   std::vector<size_t> widths;
   for (auto& row : rows) {
     for (std::string& cell : row) cell = model::Printable(cell);
     widths.resize(std::max(widths.size(), row.size()));
-    for (size_t i = 0; i < row.size(); ++i) widths[i] = std::max(widths[i], row[i].size());
+    for (size_t i = 0; i < row.size(); ++i) widths[i] = std::max(widths[i], width(row[i]));
   }
   for (size_t r = 0; r < rows.size(); ++r) {
     std::string line;
     for (size_t i = 0; i < rows[r].size(); ++i) {
       line += rows[r][i];
-      if (i + 1 < rows[r].size()) line.append(widths[i] - rows[r][i].size() + 2, ' ');
+      if (i + 1 < rows[r].size()) line.append(widths[i] - width(rows[r][i]) + 2, ' ');
     }
     WriteRaw(stdout, (r == 0 ? Coloured(STDOUT_FILENO, kBold, line) : line) + "\n");
   }
@@ -128,7 +184,7 @@ void AddReasons(const Context& context, const std::vector<CancellationReason>& r
   for (const CancellationReason& reason : reasons) {
     json.BeginObject().Name("code").String(ReasonName(reason.code));
     if (!reason.message.empty()) json.Name("message").String(reason.message);
-    if (reason.item) json.Name("item").Item(*reason.item, context.dialect());
+    if (reason.item) json.Name("item").Item(*reason.item, context.DialectFor(*reason.item));
     json.EndObject();
   }
   json.EndArray();
@@ -143,7 +199,8 @@ void PrintReasons(const Context& context, const std::vector<CancellationReason>&
     if (!reason.message.empty()) absl::StrAppend(&line, ": ", reason.message);
     if (reason.item) {
       JsonWriter json;
-      absl::StrAppend(&line, ": it is ", json.Item(*reason.item, context.dialect()).text());
+      absl::StrAppend(&line, ": it is ",
+                      json.Item(*reason.item, context.DialectFor(*reason.item)).text());
     }
     PrintNote(line);
   }
@@ -152,13 +209,14 @@ void PrintReasons(const Context& context, const std::vector<CancellationReason>&
 }  // namespace
 
 Exit Report(const Context& context, const Failure& failure) {
+  context.reported = failure;
   if (context.json) {
     JsonWriter json;
     json.BeginObject();
     json.Name("outcome").String(OutcomeName(failure.outcome));
     json.Name("code").String(api::Code_Name(failure.code));
     json.Name("message").String(failure.message);
-    if (failure.item) json.Name("item").Item(*failure.item, context.dialect());
+    if (failure.item) json.Name("item").Item(*failure.item, context.DialectFor(*failure.item));
     if (!failure.reasons.empty()) AddReasons(context, failure.reasons, json);
     json.EndObject();
     PrintLine(json.text());
@@ -168,7 +226,7 @@ Exit Report(const Context& context, const Failure& failure) {
                           failure.message));
   if (failure.item && !context.json) {
     JsonWriter json(2);
-    json.Item(*failure.item, context.dialect());
+    json.Item(*failure.item, context.DialectFor(*failure.item));
     WriteRaw(stderr, absl::StrCat("the item is ", model::Printable(json.text(), "\n"), "\n"));
   }
   if (!context.json) PrintReasons(context, failure.reasons);
@@ -210,23 +268,6 @@ std::optional<std::string> ReadArgument(const std::string& argument) {
   if (decoded.ok()) return *std::move(decoded);
   PrintError(absl::StrCat(name, ": ", decoded.status().message()));
   return std::nullopt;
-}
-
-std::optional<Assignment> ParseAssignment(const Context& context, std::string_view option,
-                                          const std::string& text) {
-  size_t equals = text.find('=');
-  const std::string path(absl::StripAsciiWhitespace(text.substr(0, equals)));
-  if (equals == std::string::npos || path.empty()) {
-    PrintError(absl::StrCat(std::string(option), ": \"", text, "\" is not PATH=JSON"));
-    return std::nullopt;
-  }
-  formats::JsonParser parser;
-  absl::StatusOr<Value> value = parser.ParseValue(text.substr(equals + 1), context.dialect());
-  if (!value.ok()) {
-    PrintError(absl::StrCat(std::string(option), " ", path, ": ", value.status().message()));
-    return std::nullopt;
-  }
-  return Assignment{path, *std::move(value)};
 }
 
 std::optional<api::Table> Describe(Context& context, const std::string& table, Exit& exit) {

@@ -28,6 +28,8 @@ enum Exit : int {
 
 struct Context {
   std::vector<std::string> endpoints = {"127.0.0.1:7400"};
+  std::string profile;             // Empty unless the endpoints come from a profile.
+  std::string connection_options;  // For commands that the user is told to run (profile.h).
   std::vector<std::string> addresses;
   TlsFiles tls;
   double timeout_s = 10;
@@ -45,6 +47,12 @@ struct Context {
   std::vector<std::string> after_dashes;  // The words after "--", exactly as they were given.
   bool background = false;                // See Options. Set it before the first use of the client.
 
+  mutable std::optional<Failure> reported;  // The last one of Report.
+  mutable bool warned_of_loss = false;
+
+  std::string place() const;  // The cluster, for people: its profile or its endpoints.
+  // For printing this item. It warns once if plain JSON loses something of an item.
+  Dialect DialectFor(const Item& item) const;
   Dialect dialect() const { return typed ? Dialect::kTyped : Dialect::kPlain; }
   std::chrono::milliseconds timeout() const {
     return std::chrono::milliseconds(static_cast<int64_t>(timeout_s * 1000));
@@ -66,13 +74,21 @@ bool IsTerminal(int fd);
 // To stdout; `good_end` follows in green. Programs may read it, so it is escaped only on a
 // terminal.
 void PrintLine(std::string_view text, std::string_view good_end = "");
-void PrintNote(std::string_view text);   // One line to stderr.
-void PrintError(std::string_view text);  // "error: ..." to stderr.
+void PrintNote(std::string_view text);     // One line to stderr.
+void PrintWarning(std::string_view text);  // "warning: ..." to stderr.
+void PrintError(std::string_view text);    // "error: ..." to stderr.
 // Returns `exit`. If that is kOk but stdout could not be written, prints an error and returns
 // kUnwritten.
 Exit Written(Exit exit);
 // Prints aligned columns. The first row is the header.
 void PrintColumns(std::vector<std::vector<std::string>> rows);
+
+// In quotes, unless a shell takes it as it is.
+std::string WordForShell(const std::string& word);
+inline constexpr char kClientPortAdvice[] =
+    "`fastpath` needs a node's client port as HOST:PORT, which is 7400 by default";
+
+uint64_t NowSeconds();  // Since 1970, by this machine's clock.
 
 Exit ExitOf(const Failure& failure);
 // Prints what went wrong, with the item that failed a condition.
@@ -87,14 +103,6 @@ std::string ReadUnits(const api::Capacity& capacity);  // Formats half units as 
 // The argument is the text itself, "@file", or "-" for standard input. Returns the text as UTF-8
 // (encoding.h). If it cannot be read, prints an error and returns nothing.
 std::optional<std::string> ReadArgument(const std::string& argument);
-// "PATH=JSON", cut at the first "=". Blanks may stand around it.
-struct Assignment {
-  std::string path;
-  Value value;
-};
-// If the text is invalid, prints an error and returns nothing.
-std::optional<Assignment> ParseAssignment(const Context& context, std::string_view option,
-                                          const std::string& text);
 // Asks the cluster. On failure, prints an error and returns nothing. A fresh read must not wait for
 // meta's leader, so it takes the table from the map if it can.
 std::optional<api::Table> Describe(Context& context, const std::string& table, Exit& exit);

@@ -1,4 +1,8 @@
 // `fastpath export`: a table's items as JSON lines, group by group or from its archive.
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
 #include <cstdio>
 #include <filesystem>
 #include <functional>
@@ -8,12 +12,14 @@
 #include <string_view>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/backup/archive/past.h"
 #include "client/backup/store.h"
 #include "client/cli/backup/commands.h"
 #include "client/cli/backup/parts.h"
 #include "client/cli/commands.h"
+#include "client/cli/item_output.h"
 #include "client/cli/progress.h"
 #include "client/cli/storage.h"
 #include "client/walk/blocking_walk.h"
@@ -58,11 +64,20 @@ class Exporter {
 
   Exit Run() {
     Exit exit = kOk;
-    if (!arguments_.past && !Describe(context_, arguments_.table, exit)) return exit;
+    if (!arguments_.past) {
+      const std::optional<api::Table> table = Describe(context_, arguments_.table, exit);
+      if (!table) return exit;
+      if (arguments_.format == "csv") {
+        csv_.emplace(ItemColumns(*table, nullptr, {}),
+                     [this](const std::string& line) { return WriteLine(line); });
+      }
+    }
     if (exit = arguments_.past ? WritePast(*arguments_.past) : WritePages(); exit != kOk)
       return exit;
     progress_.Clear();
-    if (const absl::Status whole = out_.finish(); !whole.ok()) return WriteFailed(whole);
+    absl::Status whole = csv_ ? csv_->Finish() : absl::OkStatus();
+    if (whole.ok()) whole = out_.finish();
+    if (!whole.ok()) return WriteFailed(whole);
     if (!arguments_.quiet) {
       PrintNote(absl::StrCat("exported ", Thousands(items_), " items of ", arguments_.table));
     }
@@ -111,7 +126,7 @@ class Exporter {
   }
 
   Exit WriteItem(const Item& item) {
-    std::string lossy = context_.typed ? "" : Lossy(item);
+    std::string lossy = context_.typed || csv_ ? "" : Lossy(item);
     if (!lossy.empty()) {
       progress_.Clear();
       PrintError(absl::StrCat("attribute \"", lossy,
@@ -119,14 +134,18 @@ class Exporter {
                               "back: use --typed"));
       return kRefused;
     }
-    JsonWriter json;
-    json.Item(item, context_.dialect());
-    std::string line = out_.terminal ? model::Printable(json.text()) : json.Take();
-    line += '\n';
-    if (const absl::Status written = out_.write(line); !written.ok()) return WriteFailed(written);
+    const absl::Status written =
+        csv_ ? csv_->Add(item) : WriteLine(JsonWriter().Item(item, context_.dialect()).Take());
+    if (!written.ok()) return WriteFailed(written);
     ++items_;
-    bytes_ += line.size();
     return kOk;
+  }
+
+  absl::Status WriteLine(std::string line) {
+    if (out_.terminal) line = model::Printable(line);
+    line += '\n';
+    bytes_ += line.size();
+    return out_.write(line);
   }
 
   Exit WriteFailed(const absl::Status& why) {
@@ -138,6 +157,7 @@ class Exporter {
   const ExportArguments& arguments_;
   const ExportOutput out_;
   Progress progress_;
+  std::optional<CsvOutput> csv_;
   uint64_t items_ = 0;
   uint64_t bytes_ = 0;
 };
@@ -178,11 +198,42 @@ Exit ChooseExportedPast(const Context& context, ExportArguments& arguments) {
   return exit;
 }
 
+void WarnOfFileName(const ExportArguments& arguments) {
+  for (const char* suffix :
+       {".csv", ".tsv", ".xlsx", ".parquet", ".gz", ".zip", ".zst", ".json", ".jsonl"}) {
+    const bool json = absl::StartsWith(suffix, ".json");
+    if (!absl::EndsWithIgnoreCase(arguments.file, suffix) ||
+        (json ? arguments.format != "csv" : suffix == "." + arguments.format)) {
+      continue;
+    }
+    PrintWarning(
+        absl::StrCat("despite its name, ", arguments.file, " gets uncompressed ", arguments.format,
+                     arguments.format == "csv" ? "" : ". For a spreadsheet, add --format csv"));
+  }
+}
+
+// It follows no link that has this name. It has the permissions of the file that it will replace.
+std::FILE* CreateReplacement(const std::string& path, const std::filesystem::path& target) {
+  struct stat old {};
+  const bool replaces = stat(target.c_str(), &old) == 0;
+  unlink(path.c_str());
+  const int fd =
+      open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, replaces ? 0600 : 0666);
+  if (fd < 0) return nullptr;
+  if (replaces) fchmod(fd, old.st_mode & 0777);
+  return fdopen(fd, "wb");
+}
+
 Exit Export(Context& context, const ExportArguments& arguments) {
   if (arguments.format == "dynamodb") {
     return ExportAsDynamoDb(context, arguments.table, arguments.file, arguments.quiet,
                             arguments.past);
   }
+  if (arguments.format == "csv" && arguments.past) {
+    PrintError("--format csv cannot be combined with --at");
+    return kUsage;
+  }
+  WarnOfFileName(arguments);
   if (backup::IsS3Name(arguments.file)) return ExportToObject(context, arguments);
   if (const absl::Status known = backup::CheckScheme(arguments.file); !known.ok())
     return BackupFailed(known);
@@ -197,13 +248,14 @@ Exit Export(Context& context, const ExportArguments& arguments) {
   const bool named = !exists(there) || is_regular_file(there);  // No pipe, no device.
   // A user's file may end with ".new".
   const std::string path = named ? target.string() + ".fastpath-new" : target.string();
-  std::FILE* file = std::fopen(path.c_str(), "wb");
+  std::FILE* file = named ? CreateReplacement(path, target) : std::fopen(path.c_str(), "wb");
   if (file == nullptr) {
     PrintError(absl::StrCat("cannot write ", path));
     return kRefused;
   }
   Exit exit = Exporter(context, arguments, OutputTo(file)).Run();
-  bool written = std::fclose(file) == 0;
+  bool written = !named || exit != kOk || fsync(fileno(file)) == 0;
+  written = std::fclose(file) == 0 && written;
   if (named && written && exit == kOk) written = std::rename(path.c_str(), target.c_str()) == 0;
   if (!written && exit == kOk) {
     PrintError(absl::StrCat("writing ", arguments.file, " failed"));
@@ -217,8 +269,8 @@ Exit Export(Context& context, const ExportArguments& arguments) {
 
 void AddExport(CLI::App& app, Context& context, Exit& exit) {
   auto arguments = std::make_shared<ExportArguments>();
-  CLI::App* command =
-      app.add_subcommand("export", "Write a table's items as JSON lines, or as DynamoDB's export");
+  CLI::App* command = app.add_subcommand(
+      "export", "Write a table's items as JSON lines, CSV, or DynamoDB's export");
   command->add_option("table", arguments->table, "The table")->required();
   command
       ->add_option(
@@ -226,9 +278,10 @@ void AddExport(CLI::App& app, Context& context, Exit& exit) {
           "Output file, which is replaced, or folder; also s3://BUCKET/KEY; - for standard output")
       ->capture_default_str();
   command
-      ->add_option("--format", arguments->format,
-                   "json: one file; dynamodb: a folder as from an export to S3, of one moment")
-      ->transform(CLI::IsMember({"json", "dynamodb"}, CLI::ignore_case))
+      ->add_option(
+          "--format", arguments->format,
+          "json or csv: one file; dynamodb: a folder as from an export to S3, of one moment")
+      ->transform(CLI::IsMember({"json", "csv", "dynamodb"}, CLI::ignore_case))
       ->capture_default_str();
   command->add_flag("--quiet", arguments->quiet, "No progress, no summary");
   AddTimeOptions(*command, arguments->archive);

@@ -1,6 +1,8 @@
 #include "client/cli/expressions.h"
 
 #include "absl/strings/str_cat.h"
+#include "client/cli/assignment.h"
+#include "client/cli/surprises.h"
 #include "partition/model/text_list.h"
 
 namespace fastpath::client::cli {
@@ -20,6 +22,7 @@ std::optional<Placeholders> ParsePlaceholders(const Context& context,
   const std::optional<Item> names = ParseObject("--names", arguments.names, Dialect::kPlain);
   const std::optional<Item> values = ParseObject("--values", arguments.values, context.dialect());
   if (!names || !values) return std::nullopt;
+  WarnIfTyped(context, "--values", *values);
   Names name_of;
   for (const auto& [placeholder, name] : *names) {
     if (!name.is(model::Type::kString)) {
@@ -128,14 +131,15 @@ void AddConditionOptions(CLI::App* command, ExpressionArguments& arguments) {
   command->add_flag("--if-not-exists", arguments.if_not_exists, "Only if the item does not exist")
       ->excludes(exists);
   AddList(command, "--if", arguments.conditions,
-          "PATH=JSON: only if it has this value; repeatable");
+          "PATH=VALUE: only if it has this value; repeatable");
   command->add_option("--condition", arguments.condition,
                       "Only if this holds: \"stock >= :q AND attribute_exists(#t)\"");
   AddPlaceholderOptions(command, arguments);
 }
 
 void AddUpdateOptions(CLI::App* command, ExpressionArguments& arguments) {
-  AddList(command, "--set", arguments.sets, "PATH=JSON; these options are repeatable");
+  AddList(command, "--set", arguments.sets,
+          "PATH=VALUE: JSON, or a plain word; these options are repeatable");
   AddList(command, "--add", arguments.adds, "PATH=NUMBER adds; with --typed also to sets");
   AddList(command, "--remove", arguments.removes, "PATH");
   AddList(command, "--delete", arguments.deletes, "PATH=SET (--typed): removes members from a set");
@@ -161,7 +165,7 @@ void AddProjectionOptions(CLI::App* command, ExpressionArguments& arguments) {
 
 void AddFilterOptions(CLI::App* command, ExpressionArguments& arguments) {
   AddList(command, "--filter", arguments.conditions,
-          "PATH=JSON: only items with this value; these options are repeatable");
+          "PATH=VALUE: only items with this value; these options are repeatable");
   command->add_option("--filter-expression", arguments.condition,
                       "Only items for which this holds: \"stock >= :q AND attribute_exists(#t)\"");
   AddProjectionOptions(command, arguments);

@@ -19,6 +19,7 @@ struct ExpressionArguments {
   std::vector<std::string> fields;
   // Texts in DynamoDB's language, and their placeholders in JSON.
   std::string condition, update, projection, names, values;
+  std::string where;  // In PartiQL. ParseExpressions and ParseRead leave it to their callers.
 };
 
 void AddConditionOptions(CLI::App* command, ExpressionArguments& arguments);

@@ -8,7 +8,9 @@
 #include "client/cli/progress.h"
 #include "client/cli/region_hazards.h"
 #include "client/cli/schema.h"
+#include "client/cli/surprises.h"
 #include "partition/model/index.h"
+#include "partition/model/key.h"
 #include "partition/model/text_list.h"
 
 namespace fastpath::client::cli {
@@ -88,6 +90,11 @@ Exit DefineIndex(Context& context, const IndexArguments& arguments, api::Index& 
 Exit RunAddIndex(Context& context, const IndexArguments& arguments) {
   api::Index wanted;
   if (const Exit exit = DefineIndex(context, arguments, wanted); exit != kOk) return exit;
+  for (const api::KeyAttribute* key : model::KeySchema(wanted).All()) {
+    WarnOfOtherType(context, arguments.table, Path({key->name()}).proto(),
+                    model::KeyModelType(key->type()),
+                    "The index leaves such items out. Give the key's type, as in total:N");
+  }
   Client& client = context.client();
   const Result<api::Table> table = WaitForIndex(
       client, arguments, client.AddIndex(arguments.table, wanted).Wait(), api::CREATING);

@@ -2,10 +2,13 @@
 #include <memory>
 
 #include "absl/strings/str_cat.h"
+#include "client/cli/bulk/commands.h"
 #include "client/cli/commands.h"
 #include "client/cli/expressions.h"
 #include "client/cli/key_text.h"
 #include "client/cli/region_hazards.h"
+#include "client/cli/surprises.h"
+#include "client/cli/where.h"
 
 namespace fastpath::client::cli {
 namespace {
@@ -21,6 +24,8 @@ struct ItemArguments : ExpressionArguments {
   double ttl_s = 0;
   bool eventual = false;
   bool capacity = false;
+  BulkArguments bulk;
+  const CLI::App* command = nullptr;
 };
 
 Exit PrintWritten(const Context& context, const Result<WriteAnswer>& result, bool wants_item) {
@@ -28,12 +33,12 @@ Exit PrintWritten(const Context& context, const Result<WriteAnswer>& result, boo
   if (context.json) {
     JsonWriter json;
     json.BeginObject().Name("version").Number(result->version);
-    if (result->item) json.Name("item").Item(*result->item, context.dialect());
+    if (result->item) json.Name("item").Item(*result->item, context.DialectFor(*result->item));
     if (result->capacity) json.Name("write_units").Number(result->capacity->write_units());
     PrintLine(json.EndObject().text());
   } else if (result->item) {
     JsonWriter json(2);
-    PrintLine(json.Item(*result->item, context.dialect()).text());
+    PrintLine(json.Item(*result->item, context.DialectFor(*result->item)).text());
   } else if (wants_item) {
     PrintLine("null");
   } else {
@@ -69,6 +74,39 @@ bool SetExpiry(Context& context, const ItemArguments& arguments, Item& item, Exi
   return true;
 }
 
+// For a write of one item, --where is one more condition.
+std::optional<Expressions> ParseForOneItem(Context& context, const ItemArguments& arguments,
+                                           Exit& exit) {
+  exit = kUsage;
+  std::optional<Conjuncts> where = ParseWhereOption(arguments.where);
+  if (!where) return std::nullopt;
+  std::optional<Expressions> parsed = ParseExpressions(context, arguments.table, arguments, exit);
+  if (parsed) parsed->condition = std::move(parsed->condition) && ConditionOf(*std::move(where));
+  return parsed;
+}
+
+// An empty --key counts as given, so that an unset variable cannot select all matches.
+bool LacksKey(const ItemArguments& arguments) { return arguments.command->count("--key") == 0; }
+
+Exit ChangeWithoutKey(Context& context, const ItemArguments& arguments, bool updates) {
+  if (arguments.where.empty()) {
+    PrintError("--key is required, or --where for all matching items");
+    return kUsage;
+  }
+  for (const char* option :
+       {"--if", "--if-exists", "--if-not-exists", "--condition", "--return", "--capacity"}) {
+    if (arguments.command->count(option) == 0) continue;
+    PrintError(absl::StrCat(option, " needs --key. Without it, --where is the whole condition"));
+    return kUsage;
+  }
+  Exit exit = kOk;
+  const std::optional<Expressions> parsed =
+      ParseExpressions(context, arguments.table, arguments, exit);
+  if (!parsed) return exit;
+  return ChangeMatches(context, arguments.table, arguments.where,
+                       updates ? std::optional(parsed->update) : std::nullopt, arguments.bulk);
+}
+
 PutOptions OptionsOf(const Condition& condition, const ItemArguments& arguments) {
   return PutOptions(condition)
       .ReturnOld(arguments.returns == "old")
@@ -86,12 +124,14 @@ Exit Put(Context& context, const ItemArguments& arguments) {
     return kRefused;
   }
   Exit exit = kOk;
+  WarnIfTyped(context, "the item", *item);
   if (arguments.ttl_s > 0 && !SetExpiry(context, arguments, *item, exit)) return exit;
-  std::optional<Expressions> parsed = ParseExpressions(context, arguments.table, arguments, exit);
+  std::optional<Expressions> parsed = ParseForOneItem(context, arguments, exit);
   if (!parsed) return exit;
   bool old = arguments.returns == "old";
   const Result<WriteAnswer> written =
       context.client().Put(arguments.table, *item, OptionsOf(parsed->condition, arguments)).Wait();
+  if (written.ok() && arguments.ttl_s == 0) WarnOfExpiry(context, arguments.table, *item);
   if (written.ok()) WarnOfPut(context, arguments.table, *item, parsed->condition);
   return PrintWritten(context, written, old);
 }
@@ -115,13 +155,13 @@ Exit Get(Context& context, const ItemArguments& arguments) {
     json.BeginObject().Name("found").Bool(got->item.has_value());
     if (got->item) {
       json.Name("version").Number(got->version);
-      json.Name("item").Item(*got->item, context.dialect());
+      json.Name("item").Item(*got->item, context.DialectFor(*got->item));
     }
     if (got->capacity) json.Name("read_units").Raw(ReadUnits(*got->capacity));
     PrintLine(json.EndObject().text());
   } else if (got->item) {
     JsonWriter json(2);
-    PrintLine(json.Item(*got->item, context.dialect()).text());
+    PrintLine(json.Item(*got->item, context.DialectFor(*got->item)).text());
   } else {
     PrintError("there is no such item");
   }
@@ -132,10 +172,11 @@ Exit Get(Context& context, const ItemArguments& arguments) {
 }
 
 Exit Delete(Context& context, const ItemArguments& arguments) {
+  if (LacksKey(arguments)) return ChangeWithoutKey(context, arguments, /*updates=*/false);
   Exit exit = kOk;
   std::optional<Key> key = ReadKey(context, arguments.table, arguments.key, exit);
   if (!key) return exit;
-  std::optional<Expressions> parsed = ParseExpressions(context, arguments.table, arguments, exit);
+  std::optional<Expressions> parsed = ParseForOneItem(context, arguments, exit);
   if (!parsed) return exit;
   bool old = arguments.returns == "old";
   return PrintWritten(
@@ -143,8 +184,9 @@ Exit Delete(Context& context, const ItemArguments& arguments) {
 }
 
 Exit Change(Context& context, const ItemArguments& arguments) {
+  if (LacksKey(arguments)) return ChangeWithoutKey(context, arguments, /*updates=*/true);
   Exit exit = kOk;
-  std::optional<Expressions> parsed = ParseExpressions(context, arguments.table, arguments, exit);
+  std::optional<Expressions> parsed = ParseForOneItem(context, arguments, exit);
   if (!parsed) return exit;
   std::optional<Key> key = ReadKey(context, arguments.table, arguments.key, exit);
   if (!key) return exit;
@@ -157,6 +199,7 @@ Exit Change(Context& context, const ItemArguments& arguments) {
                                                           {"updated-new", api::UPDATED_NEW}};
   options.return_values = names.at(arguments.returns);
   const Result<WriteAnswer> written = context.client().Update(*key, parsed->update, options).Wait();
+  if (written.ok()) WarnOfExpiry(context, arguments.table, parsed->update);
   if (written.ok()) WarnOfUpdate(context, *key, parsed->update, parsed->condition);
   return PrintWritten(context, written, options.return_values != api::NONE);
 }
@@ -185,17 +228,24 @@ CLI::App* Add(CLI::App* item, Context& context, Exit& exit, const char* name, co
               std::shared_ptr<ItemArguments> arguments,
               Exit (*run)(Context&, const ItemArguments&)) {
   CLI::App* command = item->add_subcommand(name, help);
+  arguments->command = command;
   command->add_option("table", arguments->table, "The table")->required();
   command->callback([&context, &exit, arguments, run] { exit = run(context, *arguments); });
   return command;
 }
 
-void AddKey(CLI::App* command, ItemArguments& arguments) {
-  command
-      ->add_option(
-          "--key", arguments.key,
-          "{\"id\":\"a\"}; or the partition key's value: a; or [partition, sort]; or @FILE")
-      ->required();
+CLI::Option* AddKey(CLI::App* command, ItemArguments& arguments) {
+  return command->add_option(
+      "--key", arguments.key,
+      "{\"id\":\"a\"}; or the partition key's value: a; or [partition, sort]; or @FILE");
+}
+
+void AddKeyOrWhere(CLI::App* command, ItemArguments& arguments) {
+  AddKey(command, arguments);
+  AddWhereOption(*command, arguments.where,
+                 "All items for which this holds, in PartiQL: \"total < 5 AND city = 'Bonn'\"; "
+                 "with --key, a condition on that item");
+  AddBulkOptions(*command, arguments.bulk);
 }
 
 void AddCapacity(CLI::App* command, ItemArguments& arguments) {
@@ -211,23 +261,27 @@ void AddReturns(CLI::App* command, ItemArguments& arguments, std::vector<std::st
 }  // namespace
 
 void AddItemCommands(CLI::App& app, Context& context, Exit& exit) {
-  CLI::App* item =
-      app.add_subcommand("item", "Put, get, update, increment, delete, query, scan items; batches");
+  CLI::App* item = app.add_subcommand(
+      "item", "Query, scan, count, put, get, update, delete items; undo; batches");
   item->require_subcommand(1);
   item->fallthrough();
+
+  AddPageCommands(item, context, exit);
 
   auto put = std::make_shared<ItemArguments>();
   CLI::App* command = Add(item, context, exit, "put", "Write a whole item", put, Put);
   command->add_option("item", put->item, "JSON, @FILE, or - for standard input")->required();
   command->add_option("--ttl", put->ttl_s, "Seconds until it expires: sets the TTL attribute")
       ->check(CLI::PositiveNumber);
+  AddWhereOption(*command, put->where,
+                 "Only if this holds for the old item, in PartiQL: \"stock >= 5\"");
   AddConditionOptions(command, *put);
   AddCapacity(command, *put);
   AddReturns(command, *put, {"none", "old"});
 
   auto get = std::make_shared<ItemArguments>();
   command = Add(item, context, exit, "get", "Read an item; exit code 1 if there is none", get, Get);
-  AddKey(command, *get);
+  AddKey(command, *get)->required();
   AddFresh(*command, context);
   command->add_flag("--eventual", get->eventual,
                     "Read from any replica; the data may be slightly old");
@@ -235,16 +289,16 @@ void AddItemCommands(CLI::App& app, Context& context, Exit& exit) {
   AddCapacity(command, *get);
 
   auto remove = std::make_shared<ItemArguments>();
-  command = Add(item, context, exit, "delete", "Delete an item", remove, Delete);
-  AddKey(command, *remove);
+  command = Add(item, context, exit, "delete", "Delete an item, or all that match", remove, Delete);
+  AddKeyOrWhere(command, *remove);
   AddConditionOptions(command, *remove);
   AddCapacity(command, *remove);
   AddReturns(command, *remove, {"none", "old"});
 
   auto update = std::make_shared<ItemArguments>();
-  command =
-      Add(item, context, exit, "update", "Change parts of an item, or create it", update, Change);
-  AddKey(command, *update);
+  command = Add(item, context, exit, "update", "Change or create an item, or change all that match",
+                update, Change);
+  AddKeyOrWhere(command, *update);
   AddUpdateOptions(command, *update);
   AddConditionOptions(command, *update);
   AddCapacity(command, *update);
@@ -253,7 +307,7 @@ void AddItemCommands(CLI::App& app, Context& context, Exit& exit) {
   auto increment = std::make_shared<ItemArguments>();
   command = Add(item, context, exit, "increment", "Add to a number, once, and print it", increment,
                 Increment);
-  AddKey(command, *increment);
+  AddKey(command, *increment)->required();
   command->add_option("attribute", increment->attribute, "The number's path")->required();
   auto* delta = command->add_option("delta", increment->delta, "How much")->capture_default_str();
   command
@@ -261,8 +315,8 @@ void AddItemCommands(CLI::App& app, Context& context, Exit& exit) {
                    "The amount as an option, for negative numbers: --by=-1")
       ->excludes(delta);
 
+  AddUndo(*item, context, exit);
   AddBatchCommands(*item, context, exit);
-  AddPageCommands(item, context, exit);
 }
 
 }  // namespace fastpath::client::cli

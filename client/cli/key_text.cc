@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "client/cli/surprises.h"
 #include "client/formats/spelling.h"
 #include "partition/model/encoded.h"
 
@@ -30,11 +31,22 @@ absl::Status NotOfKeysType(const api::KeyAttribute& key, const std::string& text
       absl::StrCat("the key \"", key.name(), "\" is ", type, ", but ", text, " is not"));
 }
 
+void WarnOfBareString(const api::KeyAttribute& key, const std::string& text) {
+  std::string advice;
+  if (text.starts_with(key.name() + "=")) advice = "Leave out \"" + key.name() + "=\"";
+  if (formats::WithoutBlanks(text) != text) advice = "Leave out the blanks around it";
+  if (text == "*") advice = "Keys have no wildcards; `item scan` and --where find many items";
+  if (advice.empty()) return;
+  PrintWarning(
+      absl::StrCat("the key ", key.name(), " is the whole string \"", text, "\". ", advice));
+}
+
 absl::StatusOr<Value> BareValue(const api::KeyAttribute& key, const std::string& text) {
   if (text.empty()) return absl::InvalidArgumentError("it is empty");
   if (key.type() == api::S) {
-    if (model::IsUtf8(text)) return Value::String(text);
-    return absl::InvalidArgumentError("it is not UTF-8");
+    if (!model::IsUtf8(text)) return absl::InvalidArgumentError("it is not UTF-8");
+    WarnOfBareString(key, text);
+    return Value::String(text);
   }
   const absl::StatusOr<model::Number> number = model::Number::Parse(formats::WithoutBlanks(text));
   if (key.type() == api::N && number.ok()) return Value::Num(*number);
@@ -52,7 +64,11 @@ absl::StatusOr<Value> ValueOfKey(const model::KeyAttributeList& attributes, cons
   if (!IsQuotedOrBracketed(text)) return BareValue(*attributes[0], text);
   // A list of one value may stand for that value, so the cluster judges it.
   if (!json.ok() || json->is(model::Type::kList)) return json;
-  return NotOfKeysType(*attributes[0], text);
+  absl::Status wrong = NotOfKeysType(*attributes[0], text);
+  if (dialect == Dialect::kTyped || !json->is(model::Type::kMap) || attributes[0]->type() == api::B)
+    return wrong;
+  return absl::InvalidArgumentError(
+      absl::StrCat(wrong.message(), ". For DynamoDB's JSON, add --typed"));
 }
 
 // The map spares a batch one request for each line, but may lack a new table.
@@ -127,6 +143,7 @@ std::optional<Key> ParseJsonKey(Context& context, const std::string& table, cons
   if (object) {
     absl::StatusOr<Item> item = parser.ParseItem(text, context.dialect());
     if (item.ok()) {
+      WarnIfTyped(context, "the key", *item);
       value = Value::Map(*std::move(item));
     } else {
       value = item.status();

@@ -1,14 +1,22 @@
-// `fastpath item query` and `item scan`: items as JSON lines, page after page.
+// `fastpath item query` and `item scan`: items as JSON lines, columns or CSV, page after page.
+#include <unistd.h>
+
 #include <algorithm>
 #include <memory>
+#include <set>
 
 #include "absl/strings/str_cat.h"
 #include "client/cli/arrivals.h"
 #include "client/cli/commands.h"
 #include "client/cli/expressions.h"
+#include "client/cli/item_output.h"
 #include "client/cli/key_text.h"
 #include "client/cli/schema.h"
+#include "client/cli/surprises.h"
+#include "client/cli/where.h"
 #include "client/pages.h"
+#include "partition/expression/evaluate.h"
+#include "partition/expression/path.h"
 #include "partition/model/index.h"
 #include "partition/model/scan_mark.h"
 
@@ -24,6 +32,7 @@ struct PageArguments : ExpressionArguments {
   std::vector<std::string> between;
   std::string sort_prefix;
   std::string start_after;
+  std::string format;  // Empty: columns for a terminal, and JSON otherwise.
   uint32_t limit = 0;
   uint32_t segments = 1;
   bool whole_items = false;
@@ -31,6 +40,12 @@ struct PageArguments : ExpressionArguments {
   bool count = false;
   bool eventual = false;
   bool capacity = false;
+
+  bool narrows_sort_key() const {
+    return !between.empty() ||
+           !(equal + less + less_or_equal + greater + greater_or_equal + begins_with + sort_prefix)
+                .empty();
+  }
 };
 
 // The sort key's attribute at this place, or none.
@@ -109,10 +124,32 @@ bool FillOptions(Context& context, const PageArguments& arguments, const api::Ta
 // Prints pages and keeps their totals.
 class Printer {
  public:
-  Printer(Context& context, const PageArguments& arguments, api::Table table)
-      : context_(context), arguments_(arguments), table_(std::move(table)) {}
+  // `of_keys`: tests that the servers cannot make. It changes `options` so that the pages have all
+  // that this class needs.
+  template <class Options>
+  Printer(Context& context, const PageArguments& arguments, api::Table table, Conjuncts of_keys,
+          Options& options)
+      : context_(context),
+        arguments_(arguments),
+        table_(std::move(table)),
+        index_(model::FindIndex(table_, arguments.index)),
+        of_keys_(ConditionOf(std::move(of_keys))),
+        filter_(options.filter),
+        fields_(options.projection) {
+    ChooseOutput();
+    for (const Path& path : fields_) unseen_.insert(path.proto().steps(0).name());
+    if (of_keys_.present()) {
+      options.CountOnly(false).Projection({});
+      options.whole_items |= index_ != nullptr && index_->projection() != api::Index::ALL;
+    } else if (columns_ || csv_) {
+      // Whole attributes, because a projection of list elements would renumber them.
+      options.projection.clear();
+      for (const std::string& name : unseen_) options.projection.push_back(Path({name}));
+    }
+  }
 
-  void Print(const Page& page) {
+  absl::Status Print(Page page) {
+    if (of_keys_.present()) Select(page);
     count_ += page.count;
     scanned_ += page.scanned_count;
     if (page.capacity) {
@@ -122,17 +159,86 @@ class Printer {
       }
     }
     last_key_ = page.last_key;
-    if (context_.json && !arguments_.count) return PrintPage(page);
+    absl::Status status;
     for (const Item& item : page.items) {
-      JsonWriter json;
-      PrintLine(json.Item(item, context_.dialect()).text());
+      std::erase_if(unseen_, [&](const std::string& name) { return item.Find(name) != nullptr; });
+      if (status.ok() && !context_.json) status = PrintItem(item);
     }
+    if (context_.json && !arguments_.count) PrintPage(page);
+    if (columns_) columns_->FlushIfOld();
+    return status;
   }
 
   // `cut`: items may remain, and were not asked for.
-  void Finish(bool cut) {
+  absl::Status Finish(bool cut) {
+    if (columns_) columns_->Finish();
     if (arguments_.count) PrintCount();
-    if (context_.json) return;
+    absl::Status status = csv_ ? csv_->Finish() : absl::OkStatus();
+    WarnOfResult();
+    if (!context_.json) PrintNotes(cut);
+    return status;
+  }
+
+ private:
+  void ChooseOutput() {
+    if (arguments_.count || context_.json) return;
+    ItemColumns columns(table_, index_, fields_);
+    if (arguments_.format == "csv") {
+      csv_.emplace(std::move(columns), [](const std::string& line) {
+        PrintLine(line);
+        return absl::OkStatus();
+      });
+    } else if (arguments_.format == "columns" ||
+               (arguments_.format.empty() && !context_.typed && IsTerminal(STDOUT_FILENO))) {
+      columns_.emplace(std::move(columns));
+    }
+  }
+
+  bool OnlyIndexed() const {
+    return index_ != nullptr && index_->projection() != api::Index::ALL &&
+           !arguments_.whole_items && fields_.empty();
+  }
+
+  // Does the work that the servers do for other pages.
+  void Select(Page& page) const {
+    std::erase_if(page.items,
+                  [&](const Item& item) { return !expression::Holds(of_keys_.proto(), item); });
+    page.count = static_cast<uint32_t>(page.items.size());
+    if (arguments_.count) page.items.clear();
+    expression::PathTree tree;
+    for (const Path& path : fields_) tree.Insert(path.proto(), 0).IgnoreError();
+    for (Item& item : page.items) {
+      if (!fields_.empty() && !columns_ && !csv_) item = expression::ProjectTree(tree, item);
+      if (!OnlyIndexed()) continue;
+      Item indexed;
+      for (const auto& [name, value] : item) {
+        if (model::IndexHolds(table_, *index_, name)) indexed.Set(name, value);
+      }
+      item = std::move(indexed);
+    }
+  }
+
+  absl::Status PrintItem(const Item& item) {
+    if (csv_) return csv_->Add(item);
+    if (columns_) {
+      columns_->Add(item);
+    } else {
+      PrintLine(JsonWriter().Item(item, context_.DialectFor(item)).text());
+    }
+    return absl::OkStatus();
+  }
+
+  void WarnOfResult() {
+    if (count_ == 0 && scanned_ > 0) WarnOfComparedTypes(context_, table_.name(), filter_.proto());
+    if (count_ == 0 || arguments_.count) return;
+    for (const std::string& name : unseen_) {
+      PrintWarning(absl::StrCat("none of these items has the attribute \"", name, "\""));
+    }
+    if (OnlyIndexed())
+      PrintWarning("the index holds only some attributes; --whole-items reads all");
+  }
+
+  void PrintNotes(bool cut) const {
     if (arguments_.capacity) {
       const std::string share =
           arguments_.index.empty()
@@ -143,9 +249,8 @@ class Printer {
     if (cut && last_key_) PrintMore(StartItem(*last_key_));
   }
 
- private:
   Item StartItem(const Key& key) const {
-    Item item = KeyItem(table_, key, model::FindIndex(table_, arguments_.index));
+    Item item = KeyItem(table_, key, index_);
     if (key.in_index) model::AddScanMark(*key.in_index, item);
     return item;
   }
@@ -159,10 +264,13 @@ class Printer {
   void PrintPage(const Page& page) {
     JsonWriter json;
     json.BeginObject().Name("items").BeginArray();
-    for (const Item& item : page.items) json.Item(item, context_.dialect());
+    for (const Item& item : page.items) json.Item(item, context_.DialectFor(item));
     json.EndArray().Name("count").Number(page.count);
     json.Name("scanned_count").Number(page.scanned_count);
-    if (page.last_key) json.Name("last_key").Item(StartItem(*page.last_key), context_.dialect());
+    if (page.last_key) {
+      const Item key = StartItem(*page.last_key);
+      json.Name("last_key").Item(key, context_.DialectFor(key));
+    }
     if (page.capacity) {
       json.Name("read_units").Raw(ReadUnits(*page.capacity));
     }
@@ -181,6 +289,13 @@ class Printer {
   Context& context_;
   const PageArguments& arguments_;
   const api::Table table_;
+  const api::Index* const index_;
+  const Condition of_keys_;
+  const Condition filter_;
+  const std::vector<Path> fields_;
+  std::set<std::string> unseen_;  // The attributes of `fields_` that no item had so far.
+  std::optional<ColumnsOutput> columns_;
+  std::optional<CsvOutput> csv_;
   uint64_t count_ = 0;
   uint64_t scanned_ = 0;
   api::Capacity total_;
@@ -196,22 +311,30 @@ class Reader {
 
   void Add(Pages pages) { all_.push_back(std::move(pages)); }
 
-  Exit Run() {
-    for (size_t i = 0; i < all_.size(); ++i) Ask(i);
+  // `in_turn`: each read begins when the one before it has ended.
+  Exit Run(bool in_turn) {
+    for (size_t i = 0; i < all_.size() && (i == 0 || !in_turn); ++i) Ask(i);
     while (pages_.under_way() > 0) {
       auto [i, page] = pages_.Take();
       if (!page.ok()) {
         failure_ = failure_ == kOk ? Report(context_, page.failure()) : failure_;
         continue;
       }
-      printer_.Print(*page);
+      Check(printer_.Print(std::move(*page)));
+      if (in_turn && all_[i].done() && i + 1 < all_.size()) ++i;
       if (!all_[i].done() && failure_ == kOk && !Full()) Ask(i);
     }
-    if (failure_ == kOk) printer_.Finish(cut_);
+    if (failure_ == kOk) Check(printer_.Finish(cut_));
     return failure_;
   }
 
  private:
+  void Check(const absl::Status& status) {
+    if (status.ok() || failure_ != kOk) return;
+    PrintError(std::string(status.message()));
+    failure_ = kRefused;
+  }
+
   void Ask(size_t i) { pages_.Begin(i, all_[i].Next()); }
 
   // With a limit, only one page is read.
@@ -242,6 +365,11 @@ std::optional<KeyCondition> KeysOf(const Context& context, const PageArguments& 
 // Also checks that the table has the index, if one is named.
 std::optional<api::Table> TableToRead(Context& context, const PageArguments& arguments,
                                       Exit& exit) {
+  exit = kUsage;
+  if (context.json && !arguments.format.empty() && arguments.format != "json") {
+    PrintError(absl::StrCat("--json excludes --format ", arguments.format));
+    return std::nullopt;
+  }
   exit = kRefused;
   std::optional<api::Table> table = Describe(context, arguments.table, exit);
   if (table && !arguments.index.empty() && IndexNamed(*table, arguments.index) == nullptr) {
@@ -250,11 +378,46 @@ std::optional<api::Table> TableToRead(Context& context, const PageArguments& arg
   return table;
 }
 
+// The queries for --where, within the keys that the other options give. It prints any error.
+KeyConditions PlanQueries(const PageArguments& arguments, const model::KeySchema& schema,
+                          const KeyCondition& keys, Conjuncts where) {
+  const bool given = !arguments.partition.empty() || !arguments.key_condition.empty();
+  const std::vector<KeyCondition> as_given = {keys};
+  if (where.empty() || keys.sort.present() || !arguments.sort_prefix.empty()) return as_given;
+  const bool listed = keys.partition.is(model::Type::kList);
+  const std::vector<Value> values =
+      listed ? keys.partition.list() : std::vector<Value>{keys.partition};
+  if (given && values.size() != schema.partition.size()) return as_given;
+  for (size_t i = 0; given && i < values.size(); ++i) {
+    where.insert(where.begin(),
+                 (Attr(Path({schema.partition[i]->name()})) == Literal(values[i])).proto());
+  }
+  absl::StatusOr<KeyConditions> queries = QueriesFor(where, schema);
+  if (!queries.ok()) {
+    PrintError(absl::StrCat("--where: ", queries.status().message()));
+  } else if (!queries->has_value()) {
+    PrintError(absl::StrCat("a query needs the value of ", schema.partition.front()->name(),
+                            ", and --where does not give it by = or IN. `item scan` needs no key"));
+  } else if ((*queries)->size() > 1 && (arguments.limit > 0 || !arguments.start_after.empty())) {
+    if (given) return as_given;
+    PrintError("--limit and --start-after need a --where with one range of keys");
+  } else {
+    if (arguments.reverse) std::ranges::reverse(**queries);
+    return *std::move(queries);
+  }
+  return std::nullopt;
+}
+
 Exit Query(Context& context, const PageArguments& arguments) {
-  if (arguments.partition.empty() == arguments.key_condition.empty()) {
-    PrintError("one of them is needed: the partition key's value, or --key-condition");
+  if (arguments.partition.empty() && arguments.key_condition.empty() &&
+      (arguments.where.empty() || arguments.narrows_sort_key())) {
+    PrintError(arguments.where.empty()
+                   ? "one of them is needed: the partition key's value, --where or --key-condition"
+                   : "the --sort options need the partition key's value. Or put all into --where");
     return kUsage;
   }
+  std::optional<Conjuncts> where = ParseWhereOption(arguments.where);
+  if (!where) return kUsage;
   Exit exit = kRefused;
   std::optional<api::Table> table = TableToRead(context, arguments, exit);
   if (!table) return exit;
@@ -269,37 +432,53 @@ Exit Query(Context& context, const PageArguments& arguments) {
                                                /*query=*/true, arguments, expressions);
   if (!text) return kUsage;
   if (!arguments.key_condition.empty()) keys = std::move(text);
-  QueryOptions options(keys->sort);
+  const KeyConditions queries = PlanQueries(arguments, schema, *keys, *where);
+  if (!queries) return kUsage;
+  Conjuncts of_keys = TakeTestsOfKeys(*where, schema);
+  expressions.condition = std::move(expressions.condition) && ConditionOf(*std::move(where));
+  QueryOptions options;
   if (!arguments.sort_prefix.empty()) {
     options.SortPrefix(std::vector<Literal>(prefix->begin(), prefix->end()));
   }
   if (!FillOptions(context, arguments, *table, std::move(expressions), options, exit)) return exit;
   options.Reverse(arguments.reverse);
-  Printer printer(context, arguments, *table);
+  Printer printer(context, arguments, *table, std::move(of_keys), options);
   Reader reader(context, arguments, printer);
-  reader.Add(Pages(context.client(), arguments.table, keys->partition, options));
-  return reader.Run();
+  for (const KeyCondition& query : *queries) {
+    options.sort = query.sort;
+    reader.Add(Pages(context.client(), arguments.table, query.partition, options));
+  }
+  return reader.Run(/*in_turn=*/true);
 }
 
 Exit Scan(Context& context, const PageArguments& arguments) {
+  std::optional<Conjuncts> where = ParseWhereOption(arguments.where);
+  if (!where) return kUsage;
   Exit exit = kRefused;
   std::optional<api::Table> table = TableToRead(context, arguments, exit);
   if (!table) return exit;
   Expressions expressions;
   if (!ParseRead(context, *table, nullptr, "", /*query=*/false, arguments, expressions))
     return kUsage;
+  expressions.condition = std::move(expressions.condition) && ConditionOf(*std::move(where));
   ScanOptions options;
   if (!FillOptions(context, arguments, *table, std::move(expressions), options, exit)) return exit;
-  Printer printer(context, arguments, *table);
+  Printer printer(context, arguments, *table, {}, options);
   Reader reader(context, arguments, printer);
   for (uint32_t segment = 0; segment < arguments.segments; ++segment) {
     options.Segment(segment, arguments.segments);
     reader.Add(Pages(context.client(), arguments.table, options));
   }
-  return reader.Run();
+  return reader.Run(/*in_turn=*/false);
 }
 
 void AddShared(CLI::App* command, Context& context, PageArguments& arguments) {
+  AddWhereOption(*command, arguments.where,
+                 "Only items for which this holds, in PartiQL: \"total >= 100 AND city = 'Bonn'\"");
+  command
+      ->add_option("--format", arguments.format,
+                   "By default columns on a terminal, and JSON lines elsewhere")
+      ->transform(CLI::IsMember({"columns", "json", "csv"}, CLI::ignore_case));
   auto* index = command->add_option("--index", arguments.index,
                                     "Read this index; partition and sort key are then the index's");
   command
@@ -359,8 +538,10 @@ void AddSort(CLI::App* command, PageArguments& arguments, CLI::Option* partition
 }
 
 constexpr char kOutput[] =
-    "Items are printed one on each line; with --json, each page is an object with items, count, "
-    "scanned_count, and last_key if there is more.";
+    "--where has = <> < <= > >= BETWEEN IN AND OR NOT, IS [NOT] MISSING, begins_with(a, 'x'),\n"
+    "contains(a, 'x') and size(a). Strings have single quotes, and odd names double quotes.\n"
+    "With --json, each page is an object with items, count, scanned_count, and last_key if there\n"
+    "is more. CSV puts an apostrophe before a string that a spreadsheet would run as a formula.";
 
 }  // namespace
 

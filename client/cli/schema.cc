@@ -8,6 +8,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "client/cli/surprises.h"
 #include "partition/model/index.h"
 #include "partition/model/key_schema.h"
 #include "partition/model/scan_mark.h"
@@ -227,6 +228,7 @@ std::optional<Key> ParseIndexStart(const Context& context, const api::Table& tab
   for (const api::KeyAttribute* key : model::KeySchema(index).All()) names.insert(key->name());
   names.erase("");
   absl::StatusOr<Item> item = formats::JsonParser().ParseItem(text, context.dialect());
+  if (item.ok()) WarnIfTyped(context, "--start-after", *item);
   const bool marked = item.ok() && model::TakeScanMark(*item);
   const auto given = [&](const std::string& name) { return item->Find(name) != nullptr; };
   if (!item.ok() || item->size() != names.size() ||

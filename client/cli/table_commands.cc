@@ -9,6 +9,8 @@
 #include "client/cli/commands.h"
 #include "client/cli/region_hazards.h"
 #include "client/cli/schema.h"
+#include "client/cli/table_like.h"
+#include "client/cli/table_losses.h"
 #include "client/cli/write_settings.h"
 #include "partition/model/backup_rows.h"
 #include "partition/model/budget.h"
@@ -23,6 +25,8 @@ using IndexSizes = std::map<std::string, IndexSizeAnswer>;
 
 constexpr char kCounterHelp[] =
     "NAME,NAME: attributes whose increments add up over regions; this cannot be undone";
+
+constexpr char kNoPauseHelp[] = "At a terminal, do not pause before items are lost";
 
 void DescribeRegionSettings(JsonWriter& json, const api::Table& table) {
   if (!table.counters().empty()) {
@@ -145,7 +149,7 @@ Exit List(Context& context) {
 }
 
 struct CreateArguments {
-  std::string name, partition_key, sort_key, ttl;
+  std::string name, partition_key, sort_key, ttl, like;
   std::optional<uint32_t> ttl_grace_s;
   bool protect = false;
   std::vector<std::string> tags, counters;
@@ -158,6 +162,7 @@ struct UpdateArguments {
   std::string name, ttl, protection;
   std::optional<uint32_t> ttl_grace_s;
   bool no_ttl = false;
+  bool yes = false;
   bool project = false;
   std::vector<std::string> protect, counters;
   std::vector<std::string> words;  // Tags, or their keys.
@@ -225,6 +230,9 @@ Exit ChangeExpiry(Context& context, const UpdateArguments& arguments) {
 Exit ChangeTable(Context& context, const UpdateArguments& arguments) {
   Client& client = context.client();
   Exit exit = CheckKeepsProtection(context, arguments);
+  if (exit == kOk && arguments.sets_ttl() && !arguments.no_ttl && !arguments.yes) {
+    PauseBeforeExpiry(context, arguments.name, arguments.ttl, arguments.ttl_grace_s);
+  }
   if (exit == kOk && (arguments.writes.any() || arguments.budget.any())) {
     const std::optional<api::Table> table = Describe(context, arguments.name, exit);
     if (!table) return exit;
@@ -262,6 +270,27 @@ Exit Untag(Context& context, const UpdateArguments& arguments) {
   return PrintTable(context, table, "untagged");
 }
 
+Exit SetKeysOfNew(Context& context, const CreateArguments& arguments, api::Table& table) {
+  if (arguments.like.empty()) {
+    const bool parsed =
+        ParseKeyAttribute(arguments.partition_key, *table.mutable_partition_key()) &&
+        (arguments.sort_key.empty() ||
+         ParseKeyAttribute(arguments.sort_key, *table.mutable_sort_key()));
+    return parsed ? kOk : kUsage;
+  }
+  Exit exit = kRefused;
+  std::optional<std::string> described;
+  if (NamesDescription(arguments.like)) {
+    const bool marked = arguments.like == "-" || arguments.like.starts_with('@');
+    described = ReadArgument(marked ? arguments.like : "@" + arguments.like);
+  } else if (const std::optional<api::Table> other = Describe(context, arguments.like, exit)) {
+    JsonWriter json;
+    WriteTable(json, *other);
+    described = json.Take();
+  }
+  return described && CopyKeysAndIndexes(*described, table) ? kOk : exit;
+}
+
 Exit Create(Context& context, const CreateArguments& arguments) {
   api::Table table;
   table.set_name(arguments.name);
@@ -273,11 +302,7 @@ Exit Create(Context& context, const CreateArguments& arguments) {
     table.mutable_tags()->rbegin()->set_value(value);
   }
   for (const std::string& name : model::SplitList(arguments.counters)) table.add_counters(name);
-  if (!ParseKeyAttribute(arguments.partition_key, *table.mutable_partition_key())) return kUsage;
-  if (!arguments.sort_key.empty() &&
-      !ParseKeyAttribute(arguments.sort_key, *table.mutable_sort_key())) {
-    return kUsage;
-  }
+  if (const Exit keys = SetKeysOfNew(context, arguments, table); keys != kOk) return keys;
   if (!ParseIndexes(arguments.indexes, table)) return kUsage;
   if (!SetBudgetOfNew(arguments.budget, table)) return kUsage;
   std::vector<SettingChange> changes;
@@ -350,6 +375,7 @@ void AddChangeCommands(CLI::App& table, Context& context, Exit& exit) {
   sub->add_flag("--no-sql-copy", update->writes.no_sql_copy,
                 "Keep no journal for a copy in PostgreSQL. For a table whose pair is gone");
   AddBudgetSettings(*sub, update->budget);
+  sub->add_flag("-y,--yes", update->yes, kNoPauseHelp);
   sub->callback([&, update] {
     if (update->protection.empty() && !update->sets_ttl() && !update->project &&
         update->counters.empty() && !update->writes.any() && !update->budget.any()) {
@@ -398,9 +424,14 @@ void AddTableCommands(CLI::App& app, Context& context, Exit& exit) {
   auto create = std::make_shared<CreateArguments>();
   CLI::App* sub = table->add_subcommand("create", "Create a table, and wait until it is active");
   sub->add_option("name", create->name, "Its name")->required();
-  sub->add_option("--partition-key", create->partition_key, "NAME:S, NAME:N or NAME:B")->required();
+  sub->add_option("--partition-key", create->partition_key, "NAME:S, NAME:N or NAME:B");
   sub->add_option("--sort-key", create->sort_key,
                   "Same form as --partition-key; orders a partition's items");
+  sub->add_option(
+         "--like", create->like,
+         "Copy the keys and indexes of this table, or of table describe's output: @FILE or -")
+      ->check([](const std::string& text) { return text.empty() ? "it is empty" : ""; })
+      ->excludes("--partition-key", "--sort-key");
   sub->add_option("--ttl", create->ttl,
                   "The attribute with the second (Unix time) at which an item expires");
   AddGraceOption(*sub, create->ttl_grace_s)->needs("--ttl");
@@ -410,7 +441,13 @@ void AddTableCommands(CLI::App& app, Context& context, Exit& exit) {
   AddWriteSettings(*sub, create->writes);
   AddBudgetSettings(*sub, create->budget);
   AddIndexOptions(*sub, create->indexes);
-  sub->callback([&, create] { exit = Create(context, *create); });
+  sub->callback([&, create, sub] {
+    if (sub->count("--partition-key") + sub->count("--like") == 0) {
+      throw CLI::RequiredError("--partition-key is required, or --like",
+                               CLI::ExitCodes::RequiredError);
+    }
+    exit = Create(context, *create);
+  });
 
   table->add_subcommand("list", "List the tables")->callback([&] { exit = List(context); });
 
@@ -424,7 +461,10 @@ void AddTableCommands(CLI::App& app, Context& context, Exit& exit) {
 
   sub = table->add_subcommand("delete", "Delete a table and its items");
   sub->add_option("name", *name, "The table")->required();
-  sub->callback([&, name] {
+  auto yes = std::make_shared<bool>(false);
+  sub->add_flag("-y,--yes", *yes, kNoPauseHelp);
+  sub->callback([&, name, yes] {
+    if (!*yes) PauseBeforeDeletion(context, *name);
     CallOptions options;
     if (app.count("--timeout") == 0) {  // The archiver of a node that has just started waits 45 s.
       const Result<api::Table> known =

@@ -10,6 +10,7 @@
 #include "client/cli/expressions.h"
 #include "client/cli/key_text.h"
 #include "client/cli/region_hazards.h"
+#include "client/cli/surprises.h"
 #include "client/formats/json_cut.h"
 #include "client/formats/spelling.h"
 
@@ -168,6 +169,8 @@ bool AddWrite(Context& context, const Part& part, TransactWrite& transaction, Ex
     absl::StatusOr<Item> item =
         formats::JsonParser().ParseItem(RawOf(part, "item"), context.dialect());
     if (item.ok()) {
+      WarnIfTyped(context, "the item", *item);
+      WarnOfExpiry(context, understood->table, *item);
       transaction.Put(understood->table, *item, std::move(only_if));
       return true;
     }
@@ -178,6 +181,7 @@ bool AddWrite(Context& context, const Part& part, TransactWrite& transaction, Ex
   std::optional<Key> key = ParseJsonKey(context, understood->table, RawOf(part, "key"), exit);
   if (!key) return false;
   if (part.kind == "Update") {
+    WarnOfExpiry(context, understood->table, understood->expressions.update);
     transaction.Update(*key, understood->expressions.update, std::move(only_if));
   } else if (part.kind == "Delete") {
     transaction.Delete(*key, std::move(only_if));
@@ -270,7 +274,10 @@ void PrintReads(const Context& context, const std::vector<std::string>& tables,
     const TransactGetAnswer::Read& read = got.items[i];
     json.BeginObject().Name("table").String(tables[i]).Name("found").Bool(read.item.has_value());
     if (read.item) {
-      json.Name("version").Number(read.version).Name("item").Item(*read.item, context.dialect());
+      json.Name("version")
+          .Number(read.version)
+          .Name("item")
+          .Item(*read.item, context.DialectFor(*read.item));
     }
     json.EndObject();
   }
@@ -302,7 +309,7 @@ Exit GetTogether(Context& context, const TransactArguments& arguments) {
     JsonWriter json;
     json.BeginObject().Name("table").String(tables[i]).Name("item");
     if (got->items[i].item) {
-      json.Item(*got->items[i].item, context.dialect());
+      json.Item(*got->items[i].item, context.DialectFor(*got->items[i].item));
     } else {
       json.Raw("null");
     }

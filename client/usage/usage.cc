@@ -14,6 +14,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "client/usage/guess.h"
+#include "client/usage/help.h"
 #include "partition/model/printable.h"
 
 namespace fastpath::usage {
@@ -258,9 +259,155 @@ void PrintUsageLine(const std::string& text) {
   std::fprintf(stderr, "%s\n", model::Printable(text).c_str());
 }
 
+// ------------------------------------------------------------------- warnings
+
+// Returns "" if the value means what it says.
+std::string DoubtOf(const CLI::App& app, const CLI::Option& option, const std::string& value) {
+  const std::string name = option.get_name(), type = option.get_type_name();
+  const bool integer = type.starts_with("UINT") || type.starts_with("INT");
+  if (value.empty()) {
+    return absl::StrCat(name, " is empty. Is a variable unset? If not, leave it out");
+  }
+  if (option.nonpositional() && value.starts_with("--") && OptionIn(TreeOf(app), value)) {
+    return absl::StrCat(name, " takes ", value, " for its value. Is a variable unset?");
+  }
+  if (integer && value.size() > 1 && value[0] == '0' && absl::ascii_isdigit(value[1]) &&
+      value.find_first_not_of('0') < value.size() - 1) {
+    return absl::StrCat(name, " ", value, " is read as an octal number. Write ",
+                        value.substr(value.find_first_not_of('0')));
+  }
+  if (type.starts_with("UINT") && value[0] == '-') {
+    return absl::StrCat(name, " ", value, " is read as a huge number. It cannot be negative");
+  }
+  return "";
+}
+
+void WarnOfValues(const CLI::App& app, std::span<const char* const> words) {
+  for (const CLI::Option* option : GivenOptions(app)) {
+    for (const std::string& value : option->results()) {
+      const std::string doubt = DoubtOf(app, *option, value);
+      if (!doubt.empty()) PrintUsageLine("warning: " + doubt);
+    }
+  }
+  for (const std::string word : words) {
+    if (word == "--") break;
+    if (!word.starts_with("--") || word.find('=') != word.size() - 1) continue;
+    const CLI::Option* option = OptionIn(TreeOf(app), word.substr(0, word.size() - 1));
+    if (option == nullptr) continue;
+    const bool flag = option->get_items_expected_min() == 0;
+    PrintUsageLine(absl::StrCat("warning: ", word, " is empty, so it ",
+                                flag ? "is switched on" : "takes the next word for its value",
+                                ". Is a variable unset?"));
+  }
+}
+
+// ----------------------------------------------------------------- completion
+
+// As a shell cuts them, but nothing is expanded. The last word may be empty, or lack its quote.
+Words ShellWords(const std::string& line) {
+  Words words(1);
+  char quote = 0;
+  bool begun = false;
+  for (size_t i = 0; i < line.size(); ++i) {
+    const char c = line[i];
+    if (quote == 0 && absl::ascii_isspace(c)) {
+      if (std::exchange(begun, false)) words.emplace_back();
+      continue;
+    }
+    begun = true;
+    if (c == '\\' && quote != '\'' && i + 1 < line.size()) {
+      words.back() += line[++i];
+    } else if (quote == 0 ? c == '"' || c == '\'' : c == quote) {
+      quote = quote == 0 ? c : '\0';
+    } else {
+      words.back() += c;
+    }
+  }
+  return words;
+}
+
+// CLI11 describes them as "TEXT:{a,b}".
+Words ChoicesOf(const CLI::Option& option) {
+  const std::string type = option.get_type_name();
+  const size_t open = type.find('{'), close = type.rfind('}');
+  if (open == std::string::npos || close == std::string::npos) return {};
+  return absl::StrSplit(type.substr(open + 1, close - open - 1), ',');
+}
+
+// Null if the command takes no further one.
+const CLI::Option* PositionalAt(const CLI::App& command, size_t place) {
+  for (const CLI::Option* option : command.get_options()) {
+    if (!option->get_positional()) continue;
+    if (place-- == 0 || option->get_items_expected_max() > 1) return option;
+  }
+  return nullptr;
+}
+
+// Reads all words but the program's name and the last one.
+void ReadFinishedWords(const CLI::App& app, const Words& words, Completion& found) {
+  for (size_t i = 1; i + 1 < words.size(); ++i) {
+    const std::string& word = words[i];
+    if (const CLI::App* child = ChildNamed(*found.command, word)) {
+      found.command = child;
+    } else if (IsOption(word)) {
+      const std::string name = word.substr(0, word.find('='));
+      const CLI::Option* option = OptionIn(ScopeOf(*found.command), name);
+      if (option == nullptr || option->get_items_expected_min() == 0) continue;
+      if (name == word && ++i + 1 == words.size()) {
+        found.value_of = option;
+      } else if (option == OptionIn({&app}, name)) {
+        found.program_options.push_back(name);
+        found.program_options.push_back(name == word ? words[i] : word.substr(name.size() + 1));
+      }
+    } else if (ChildrenOf(*found.command).empty()) {
+      found.arguments.push_back(word);
+    }
+  }
+}
+
 }  // namespace
 
+std::vector<const CLI::Option*> GivenOptions(const CLI::App& app) {
+  std::vector<const CLI::Option*> given;
+  for (const CLI::App* command : TreeOf(app)) {
+    for (const CLI::Option* option : command->get_options()) {
+      if (option->count() > 0 && option->get_items_expected_max() > 0) given.push_back(option);
+    }
+  }
+  return given;
+}
+
+Completion Complete(const CLI::App& app, const std::string& line) {
+  const Words words = ShellWords(line);
+  Completion found{.begun = words.back(), .command = &app};
+  ReadFinishedWords(app, words, found);
+  const Commands scope = ScopeOf(*found.command);
+  if (found.value_of == nullptr && found.begun.starts_with('-')) {
+    const size_t equals = found.begun.find('=');
+    if (equals == std::string::npos) {
+      for (const std::string& name : OptionNames(scope)) found.words.push_back("--" + name);
+      return found;
+    }
+    found.value_of = OptionIn(scope, found.begun.substr(0, equals));
+    found.begun.erase(0, equals + 1);
+  } else if (found.value_of == nullptr) {
+    found.words = ChildNames(*found.command);
+    found.value_of = PositionalAt(*found.command, found.arguments.size());
+  }
+  if (found.value_of != nullptr) found.words = ChoicesOf(*found.value_of);
+  return found;
+}
+
 Parsed Parse(CLI::App& app, int argc, const char* const* argv) {
+  return Parse(app, argc, argv, Extras());
+}
+
+Parsed Parse(CLI::App& app, int argc, const char* const* argv, const Extras& extras) {
+  SetHelp(app, extras.examples);
+  app.parse_complete_callback([&app, argc, argv, before = extras.before_command] {
+    WarnOfValues(app, {argv + 1, argv + argc});
+    if (before) before();
+  });
   try {
     app.parse(argc, argv);
     return Parsed::kCommand;

@@ -35,6 +35,8 @@ install(FILES fastpathd.toml DESTINATION ${CMAKE_INSTALL_SYSCONFDIR}/fastpath CO
 install(FILES pair.toml DESTINATION ${CMAKE_INSTALL_SYSCONFDIR}/fastpath COMPONENT pair)
 install(DIRECTORY ${CMAKE_SOURCE_DIR}/cluster/monitoring
         DESTINATION ${CMAKE_INSTALL_DATADIR}/fastpath COMPONENT cli)
+install(FILES completion/fastpath DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions COMPONENT cli)
+install(FILES completion/_fastpath DESTINATION ${CMAKE_INSTALL_DATADIR}/zsh/vendor-completions COMPONENT cli)
 find_program(GZIP gzip REQUIRED)
 foreach(page cli:fastpath.1 server:fastpathd.8 pair:fastpath-pair.8)
   string(REPLACE ":" ";" parts ${page})

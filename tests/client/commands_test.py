@@ -100,7 +100,7 @@ class Output(Case):
             shown = self.on_terminal(node, *command.split(" "))
             self.assertRegex(shown, r"\\u001b.*\\u202e", command)
             self.assertNotRegex(shown, "[\x1b\r\x9b\u202e]|\nforged", command)
-        self.assertEqual(json.loads(self.on_terminal(node, "item", "scan", "odd")), item)
+        self.assertEqual(json.loads(self.on_terminal(node, "item", "scan", "odd", "--format", "json")), item)
         self.assertIn("\x9b", node.fastpath("item", "scan", "odd"))
         self.assertNotIn("\x1b", node.fastpath("table", "list"))
 

@@ -21,6 +21,7 @@ expect_said '644 root root' stat -c '%a %U %G' /etc/fastpath/fastpathd.toml
 # shellcheck disable=SC2016 # dpkg-query's own.
 expect_said '/etc/fastpath/fastpathd.toml' dpkg-query -W -f '${Conffiles}' fastpath-server
 for file in /usr/share/man/man8/fastpathd.8.gz /usr/share/man/man1/fastpath.1.gz \
+  /usr/share/bash-completion/completions/fastpath /usr/share/zsh/vendor-completions/_fastpath \
   /usr/lib/systemd/system/fastpathd.service /usr/lib/systemd/system-generators/fastpathd-mounts; do
   [[ -f $file ]] || fail "there is no $file"
 done

@@ -1,5 +1,6 @@
 // `fastpath import`: items from files into a table.
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <memory>
 #include <utility>
@@ -13,10 +14,13 @@
 #include "client/cli/import/files.h"
 #include "client/cli/import/importer.h"
 #include "client/cli/import/totals.h"
+#include "client/cli/surprises.h"
 #include "client/formats/csv_reader.h"
 #include "client/formats/input.h"
 #include "client/formats/json_cut.h"
 #include "client/formats/json_reader.h"
+#include "partition/model/codec.h"
+#include "partition/model/key_schema.h"
 
 namespace fastpath::client::cli {
 namespace {
@@ -32,6 +36,7 @@ struct ImportArguments {
 };
 
 constexpr int kFirstLines = 10;
+constexpr size_t kRememberedKeys = 1u << 17;
 
 // Decides between JSON and CSV. JSON begins with a bracket, possibly after one stray line.
 bool IsJson(formats::Input& input, const std::string& path) {
@@ -99,6 +104,7 @@ class Import {
     const bool json = arguments_.format == "json" ||
                       (arguments_.format == "auto" && IsJson(input, file.path.string()));
     if (!json) {
+      if (context_.typed) importer_.Remark("--typed is ignored: CSV takes its types from --types");
       static const std::map<std::string, formats::Decimal> kDecimals = {
           {"", formats::Decimal::kUnknown},
           {"point", formats::Decimal::kPoint},
@@ -107,6 +113,7 @@ class Import {
                                                   kDecimals.at(arguments_.decimal));
     }
     if (!types_.empty()) importer_.Remark("--types is ignored: JSON has its own types");
+    if (!arguments_.decimal.empty()) importer_.Remark("--decimal is ignored: it is for CSV");
     return std::make_unique<formats::JsonReader>(
         input, table_, context_.typed ? std::optional(Dialect::kTyped) : std::nullopt,
         arguments_.format == "json");
@@ -118,6 +125,23 @@ class Import {
     if (about != about_) importer_.Remark(about);
     about_ = about;
     for (const std::string& note : reader.Notes()) importer_.Remark(note);
+  }
+
+  // Each warning comes once. Only some keys are remembered, so a rare repeat may go unnoticed.
+  void WarnOfItem(uint64_t line, const Item& item) {
+    if (!warned_of_types_) warned_of_types_ = WarnIfTyped(context_, "an item", item);
+    std::string key;
+    for (const api::KeyAttribute* attribute : model::KeySchema(table_).All()) {
+      const Value* value = item.Find(attribute->name());
+      if (value == nullptr || warned_of_repeat_) return;
+      model::EncodeValue(key, *value);
+    }
+    const size_t hash = std::hash<std::string>()(key);
+    warned_of_repeat_ = std::exchange(key_hashes_[hash % key_hashes_.size()], hash) == hash;
+    if (warned_of_repeat_) {
+      importer_.Warn(line,
+                     "an earlier item has the same key, so only the last one of them is kept");
+    }
   }
 
   // A local file may be a pipe or standard input, which a store does not wait for.
@@ -145,6 +169,7 @@ class Import {
       if (!record) break;
       if (records == 0) TellAbout(*reader);
       totals.See(*record);
+      if (record->item.ok()) WarnOfItem(record->line, *record->item);
       importer_.Import(*std::move(record));
       if (++records % 64 == 0) importer_.ShowProgress(bytes_ + (*input)->bytes_read());
     }
@@ -166,6 +191,9 @@ class Import {
   const api::Table& table_;
   const ImportFiles files_;
   Importer importer_;
+  bool warned_of_types_ = false;
+  bool warned_of_repeat_ = false;
+  std::vector<size_t> key_hashes_ = std::vector<size_t>(kRememberedKeys);
   std::string about_;   // Describes the format that was recognised last.
   uint64_t bytes_ = 0;  // Total size of the finished files.
 };
@@ -206,12 +234,7 @@ Files may be compressed by gzip, have a byte order mark, or be in UTF-16.
 Columns in which all cells are numbers, or true and false, are read as such, unless
 --types says otherwise. Cells with leading zeros are texts. The types are printed.
 A column "User ID" is taken for the key user_id, if no other column can be meant.
-A last row that only totals the others is read like any row, with a warning.
-
-Examples:
-  fastpath import books books.jsonl
-  fastpath import books AWSDynamoDB/01693685827463-2d8752fd
-  fastpath import books --types zip:S,tags:JSON --encoding windows-1252 books.csv)help";
+A last row that only totals the others is read like any row, with a warning.)help";
 
 }  // namespace
 

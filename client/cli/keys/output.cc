@@ -8,6 +8,7 @@
 #include <cstdlib>
 #include <cstring>
 #include <filesystem>
+#include <fstream>
 #include <vector>
 
 #include "absl/strings/ascii.h"
@@ -58,6 +59,13 @@ bool WritePrivately(std::string& name, const std::string& text) {
   close(file);
   if (!whole) unlink(name.c_str());
   return whole;
+}
+
+bool HoldsOtherThan(const std::string& file, const std::string& id) {
+  std::string start(4096, '\0');
+  std::ifstream stream(file, std::ios::binary);
+  stream.read(start.data(), std::ssize(start));
+  return stream.gcount() > 0 && start.find(id) == std::string::npos;
 }
 
 void WritePartitionRightJson(const api::PartitionRight& right, JsonWriter& json) {
@@ -193,7 +201,13 @@ Exit HandOut(const Context& context, const auth::Credentials& credentials, const
     return kOk;
   }
   // After an unknown outcome either secret may be the valid one.
-  if (outcome == Outcome::kOk && std::rename(draft.c_str(), to.file.c_str()) == 0) return kOk;
+  const bool loses = credentials.token.empty() && HoldsOtherThan(to.file, credentials.id);
+  if (outcome == Outcome::kOk && std::rename(draft.c_str(), to.file.c_str()) == 0) {
+    if (loses)
+      PrintWarning(
+          absl::StrCat(to.file, " held something else than this key, which is now replaced"));
+    return kOk;
+  }
   PrintError(absl::StrCat(to.file, " is unchanged; the new secret is in ", draft));
   return kUnwritten;
 }

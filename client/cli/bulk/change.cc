@@ -1,0 +1,326 @@
+// `item update --where` and `item delete --where`.
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cstdio>
+#include <iostream>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "client/cli/bulk/commands.h"
+#include "client/cli/bulk/matches.h"
+#include "client/cli/bulk/steps.h"
+#include "client/cli/bulk/undo_file.h"
+#include "client/cli/progress.h"
+#include "client/cli/schema.h"
+#include "client/cli/surprises.h"
+#include "partition/expression/evaluate.h"
+#include "partition/model/printable.h"
+
+namespace fastpath::client::cli {
+namespace {
+
+// The top-level attributes that the condition tests or the update changes.
+std::set<std::string> DecisiveAttributes(const Conjuncts& where,
+                                         const std::optional<Update>& update) {
+  std::set<std::string> names;
+  for (const api::Condition& part : where) {
+    for (const std::string_view name : expression::AttributesOf(part)) names.emplace(name);
+  }
+  if (!update) return names;
+  const api::UpdateTree& tree = update->proto();
+  for (const auto& action : tree.set()) names.insert(action.path().steps(0).name());
+  for (const auto& action : tree.add()) names.insert(action.path().steps(0).name());
+  for (const auto& action : tree.delete_()) names.insert(action.path().steps(0).name());
+  for (const api::Path& path : tree.remove()) names.insert(path.steps(0).name());
+  return names;
+}
+
+class BulkChange {
+ public:
+  BulkChange(Context& context, const api::Table& table, const Conjuncts& where,
+             const std::optional<Update>& update, const std::string& save, uint64_t count)
+      : context_(context),
+        table_(table),
+        update_(update),
+        decisive_(DecisiveAttributes(where, update)),
+        save_(save),
+        count_(count),
+        progress_(update ? "updating" : "deleting", count, context.json) {}
+
+  Exit Run(ItemSpool& matches) {
+    CatchBulkInterrupts();
+    if (!save_.empty()) {
+      Check(file_.Create(save_, {table_.name(), table_.space(),
+                                 absl::BytesToHexString(context_.map()->cluster_id())}));
+    }
+    std::vector<Item> batch;
+    Check(matches.Read([&](Item match) {
+      if (!GoesOn()) return absl::CancelledError();
+      batch.push_back(std::move(match));
+      if (batch.size() == kBulkBatchItems) RunBatch(std::exchange(batch, {}));
+      return absl::OkStatus();
+    }));
+    if (!batch.empty() && GoesOn()) RunBatch(batch);
+    return Finish();
+  }
+
+ private:
+  bool GoesOn() const { return !stop_ && !BulkInterrupted(); }
+
+  void Check(const absl::Status& status) {
+    if (status.ok() || absl::IsCancelled(status) || stop_) return;
+    stop_ = Failure{Outcome::kRefused, api::INVALID, std::string(status.message())};
+  }
+
+  void Spare(const Item& item, const std::string& why) {
+    progress_.Clear();
+    ListSpared(context_, table_, item, "spared: " + why);
+    ++spared_;
+  }
+
+  void RunBatch(const std::vector<Item>& matches) {
+    std::vector<SavedChange> batch = Plan(matches);
+    if (batch.empty()) return;
+    if (!save_.empty()) Check(file_.AddItems(batch));
+    if (stop_) return;
+    const auto results =
+        RunDespiteBudget<WriteAnswer>(batch.size(), [&](size_t i) { return Write(batch[i]); });
+    // A table that refuses every write, such as one with protected attributes, is reported once.
+    const bool all_invalid = std::ranges::all_of(results, [](const auto& result) {
+      return result.refused() && result.code() == api::INVALID;
+    });
+    if (all_invalid && written_ == 0) stop_ = results.front().failure();
+    for (size_t i = 0; i < batch.size(); ++i) {
+      batch[i].state = SavedChange::State::kNotWritten;
+      if (!all_invalid || !stop_) Note(results[i], batch[i]);
+    }
+    if (!save_.empty()) Check(file_.AddOutcome(batch));
+    progress_.Show(written_, written_ + spared_);
+  }
+
+  // The matches that still have the version that was counted.
+  std::vector<SavedChange> Plan(const std::vector<Item>& matches) {
+    std::vector<const Item*> keys;
+    for (const Item& match : matches) keys.push_back(&match.Find("key")->map());
+    Result<std::vector<GetAnswer>> read = ReadAgain(context_.client(), table_, keys);
+    if (!read.ok()) stop_ = read.failure();
+    std::vector<SavedChange> batch;
+    for (size_t i = 0; read.ok() && i < keys.size(); ++i) {
+      GetAnswer& got = (*read)[i];
+      if (!got.item || got.version != *matches[i].Get<uint64_t>("version")) {
+        Spare(*keys[i], got.item ? "it has changed" : "it is gone");
+        continue;
+      }
+      SavedChange change{.before = *std::move(got.item), .version = got.version};
+      const absl::Status applied =
+          update_ ? expression::Apply(update_->proto(), change.after.emplace(change.before))
+                  : absl::OkStatus();
+      if (applied.ok()) batch.push_back(std::move(change));
+      if (!applied.ok()) Spare(*keys[i], std::string(applied.message()));
+    }
+    return batch;
+  }
+
+  Operation<WriteAnswer> Write(const SavedChange& change) {
+    const Key key = KeyOfBulkItem(table_, change.before);
+    const Condition unchanged = StillIs(table_, change.before, decisive_);
+    if (update_) return context_.client().Update(key, *update_, unchanged);
+    return context_.client().Delete(key, DeleteOptions(unchanged).ReturnOld());
+  }
+
+  void Note(const Result<WriteAnswer>& result, SavedChange& change) {
+    if (result.ok() && result->item && *result->item != change.before)
+      return PutBack(*result->item);
+    if (result.ok()) {
+      change.state = SavedChange::State::kWritten;
+      change.new_version = result->version;
+      ++written_;
+    } else if (ConcernsOneItem(result.failure())) {
+      Spare(change.before, WhyRefused(result.failure()));
+    } else if (result.unknown()) {
+      change.state = SavedChange::State::kUnknown;
+      NoteUnknown(change.before, result.failure(), "it may be written");
+    } else if (!stop_) {
+      stop_ = result.failure();
+    }
+  }
+
+  void NoteUnknown(const Item& item, Failure failure, const std::string& what) {
+    progress_.Clear();
+    ListSpared(context_, table_, item, "unknown: " + what);
+    ++unknown_;
+    failure.outcome = Outcome::kUnknown;
+    stop_ = std::move(failure);
+  }
+
+  // The item got an attribute just before its deletion, which the condition could not see.
+  void PutBack(const Item& item) {
+    const Condition absent = AttrNotExists(Path({table_.partition_key().name()}));
+    const Result<WriteAnswer> put = RunDespiteBudget<WriteAnswer>(
+        1, [&](size_t) { return context_.client().Put(table_.name(), item, absent); })[0];
+    if (put.ok()) return Spare(item, "it changed during its deletion, and was put back");
+    NoteUnknown(item, put.failure(),
+                "it changed during its deletion, and could not be put back. It was " +
+                    JsonWriter().Item(item, Dialect::kTyped).Take());
+  }
+
+  Exit Finish() {
+    progress_.Clear();
+    const uint64_t left = count_ - written_ - spared_ - unknown_;
+    const char* verb = update_ ? "updated" : "deleted";
+    if (context_.json) {
+      JsonWriter json;
+      json.BeginObject().Name("matched").Number(count_).Name(verb).Number(written_);
+      json.Name("spared").Number(spared_).Name("unknown").Number(unknown_);
+      PrintLine(json.Name("not_tried").Number(left).EndObject().text());
+    } else {
+      PrintLine(absl::StrCat(verb, " ", Thousands(written_), " of ", Thousands(count_), " items",
+                             spared_ > 0 ? ", spared " + Thousands(spared_) : "",
+                             left > 0 ? ", stopped before " + Thousands(left) : ""));
+    }
+    std::fflush(stdout);
+    if (written_ + unknown_ == 0) file_.Remove();
+    if (written_ + unknown_ > 0 && !save_.empty()) {
+      PrintNote(absl::StrCat("Undo with: fastpath", context_.connection_options, " item undo ",
+                             table_.name(), " ", save_.starts_with('-') ? "./" : "",
+                             WordForShell(save_)));
+    }
+    if (stop_) return Report(context_, *stop_);
+    return written_ == count_ ? kOk : kRefused;
+  }
+
+  Context& context_;
+  const api::Table& table_;
+  const std::optional<Update>& update_;
+  const std::set<std::string> decisive_;
+  const std::string& save_;
+  const uint64_t count_;
+  Progress progress_;
+  UndoWriter file_;
+  std::optional<Failure> stop_;
+  uint64_t written_ = 0;
+  uint64_t spared_ = 0;
+  uint64_t unknown_ = 0;
+};
+
+// `status <> "test"` holds for every item, and so does a mistyped name.
+bool CheckUnseenNames(const BulkMatches& matches, const Conjuncts& where, const std::string& text) {
+  if (matches.count == 0) return true;
+  const std::vector<std::string> strings = NamesInPlaceOfStrings(where, text);
+  const api::Condition all = partiql::AllOf(where);
+  for (const api::Condition* test : TestsOf(all)) {
+    if (test->has_exists() || test->has_not_exists()) continue;
+    for (const std::string_view view : expression::AttributesOf(*test)) {
+      const std::string name(view);
+      if (!matches.unseen.contains(name)) continue;
+      if (std::ranges::count(strings, name) > 0) {
+        PrintError(absl::StrCat("--where: no matching item has the attribute ", name,
+                                ", so nothing was changed"));
+        return false;
+      }
+      PrintWarning(absl::StrCat("no matching item has the attribute ", name));
+    }
+  }
+  return true;
+}
+
+Exit AskBeforeChange(const Context& context, const BulkMatches& matches, bool updates, bool yes) {
+  const std::string count = absl::StrCat(Thousands(matches.count),
+                                         matches.of_all ? " of " + Thousands(*matches.of_all) : "",
+                                         " items on ", context.place(), " match.");
+  const bool terminal = IsTerminal(STDIN_FILENO) && IsTerminal(STDERR_FILENO);
+  if (yes || !terminal || matches.count == 0) {
+    PrintNote(count);
+    if (yes || terminal) return kOk;
+    PrintError("nothing was changed: without a terminal, add --yes");
+    return kUsage;
+  }
+  std::fprintf(stderr, "%s %s them? [y/N] ", model::Printable(count).c_str(),
+               updates ? "Update" : "Delete");
+  std::string answer;
+  std::getline(std::cin, answer);
+  absl::StripAsciiWhitespace(&answer);
+  if (absl::EqualsIgnoreCase(answer, "y") || absl::EqualsIgnoreCase(answer, "yes")) return kOk;
+  PrintNote("nothing was changed");
+  return kRefused;
+}
+
+// These mistakes should not cost a search first.
+Exit CheckBulkChange(const api::Table& table, const std::optional<Update>& update,
+                     const std::string& save) {
+  if (update && update->proto().ByteSizeLong() == 0) {
+    PrintError("nothing to change: add --set, --add, --remove, --delete or --update");
+    return kUsage;
+  }
+  const absl::Status valid =
+      update ? expression::ValidateUpdate(table, update->proto()) : absl::OkStatus();
+  if (!valid.ok()) {
+    PrintError(std::string(valid.message()));
+    return kUsage;
+  }
+  struct stat there {};
+  if (save.empty() || lstat(save.c_str(), &there) != 0) return kOk;
+  PrintError(absl::StrCat("--save: ", save, " exists already. Name a new file"));
+  return kRefused;
+}
+
+}  // namespace
+
+void AddBulkOptions(CLI::App& command, BulkArguments& arguments) {
+  const auto is_file = [](const std::string& path) {
+    const bool local = !path.empty() && path != "-" && !absl::StrContains(path, "://");
+    return local ? "" : "it needs the name of a new file on this machine";
+  };
+  const auto is_named = [](const std::string& name) { return name.empty() ? "it is empty" : ""; };
+  for (CLI::Option* option :
+       {command
+            .add_option("--save", arguments.save,
+                        "Keep the old items in this new file, for item undo")
+            ->check(is_file),
+        command.add_option("--index", arguments.index, "Search only the items of this index")
+            ->check(is_named),
+        command.add_flag("-y,--yes", arguments.yes, "Do not ask; needed without a terminal")}) {
+    option->needs("--where")->excludes("--key")->group("All matching items");
+  }
+  command.footer(
+      "With --where and no --key, it counts the matches, asks, and writes those that have not\n"
+      "changed since. That is no transaction. Exit code 1: it spared some items, or stopped.");
+}
+
+Exit ChangeMatches(Context& context, const std::string& table, const std::string& where,
+                   const std::optional<Update>& update, const BulkArguments& arguments) {
+  const std::optional<Conjuncts> conjuncts = ParseWhereOption(where);
+  if (!conjuncts) return kUsage;
+  Exit exit = kOk;
+  const std::optional<api::Table> described = Describe(context, table, exit);
+  if (!described) return exit;
+  if (!context.map().ok()) return Report(context, context.map().failure());
+  const api::Index* index =
+      arguments.index.empty() ? nullptr : IndexNamed(*described, arguments.index);
+  if (index == nullptr && !arguments.index.empty()) return kRefused;
+  if (exit = CheckBulkChange(*described, update, arguments.save); exit != kOk) return exit;
+  BulkMatches matches;
+  const Result<Nothing> found =
+      FindMatches(context.client(), *described, index, *conjuncts, matches);
+  if (!found.ok()) return Report(context, found.failure());
+  if (!CheckUnseenNames(matches, *conjuncts, where)) return kRefused;
+  if (matches.count == 0) {
+    WarnOfComparedTypes(context, table, partiql::AllOf(*conjuncts));
+  } else {
+    NoteOtherStores(*described);
+    if (update) WarnOfExpiry(context, table, *update);
+  }
+  if (exit = AskBeforeChange(context, matches, update.has_value(), arguments.yes); exit != kOk)
+    return exit;
+  return BulkChange(context, *described, *conjuncts, update, arguments.save, matches.count)
+      .Run(matches.spool);
+}
+
+}  // namespace fastpath::client::cli

@@ -1,0 +1,107 @@
+#include "client/cli/bulk/steps.h"
+
+#include <signal.h>
+
+#include <atomic>
+
+#include "absl/strings/str_cat.h"
+#include "client/cli/schema.h"
+#include "partition/expression/rules.h"
+#include "partition/model/changes.h"
+#include "partition/model/codec.h"
+
+namespace fastpath::client::cli {
+namespace {
+
+std::atomic<bool> bulk_interrupted = false;
+
+}  // namespace
+
+void CatchBulkInterrupts() {
+  struct sigaction action {};
+  action.sa_handler = [](int) { bulk_interrupted = true; };
+  action.sa_flags = static_cast<int>(SA_RESTART | SA_RESETHAND);
+  for (const int number : {SIGINT, SIGTERM, SIGHUP}) {
+    struct sigaction before {};
+    sigaction(number, nullptr, &before);
+    if (before.sa_handler != SIG_IGN) sigaction(number, &action, nullptr);  // As after nohup.
+  }
+  signal(SIGXFSZ, SIG_IGN);  // A file at its limit is a failed write, as on a full disk.
+}
+
+bool BulkInterrupted() { return bulk_interrupted; }
+
+Key KeyOfBulkItem(const api::Table& table, const Item& item) {
+  Key key(table.name(), *item.Find(table.partition_key().name()));
+  if (!table.sort_key().name().empty()) key.sort = *item.Find(table.sort_key().name());
+  return key;
+}
+
+Result<std::vector<GetAnswer>> ReadAgain(Client& client, const api::Table& table,
+                                         const std::vector<const Item*>& items) {
+  std::vector<GetAnswer> answers;
+  for (Result<GetAnswer>& got : RunDespiteBudget<GetAnswer>(
+           items.size(), [&](size_t i) { return client.Get(KeyOfBulkItem(table, *items[i])); })) {
+    if (!got.ok()) return got.failure();
+    answers.push_back(std::move(*got));
+  }
+  const Result<api::Table> now = client.DescribeTable(table.name()).Wait();
+  if (!now.ok()) return now.failure();
+  if (now->space() == table.space()) return answers;
+  return Failure{Outcome::kRefused, api::INVALID, "the table was deleted and made anew meanwhile"};
+}
+
+Condition StillIs(const api::Table& table, const Item& item,
+                  const std::set<std::string>& decisive) {
+  Condition all = AttrExists(Path({table.partition_key().name()}));
+  int operators = 1;
+  size_t values = 0;
+  const auto add = [&](const std::string& name, const Value* value) {
+    const size_t more = value == nullptr ? 0 : model::CountValues(model::EncodeValue(*value));
+    if (operators + 2 > expression::kOperatorLimit) return;
+    if (values + more > expression::kConstantValueLimit) return;
+    operators += 2;
+    values += more;
+    const Attr attribute(Path({name}));
+    all = std::move(all) && (value == nullptr ? attribute.NotExists() : attribute == *value);
+  };
+  for (const std::string& name : decisive) add(name, item.Find(name));
+  for (const auto& [name, value] : item) {
+    if (!decisive.contains(name) && !expression::IsKeyAttribute(table, name)) add(name, &value);
+  }
+  return all;
+}
+
+bool ConcernsOneItem(const Failure& failure) {
+  return failure.outcome == Outcome::kRefused &&
+         (failure.code == api::CONDITION_FAILED || failure.code == api::CONFLICT ||
+          failure.code == api::INVALID || failure.code == api::TOO_LARGE);
+}
+
+std::string WhyRefused(const Failure& failure) {
+  if (failure.code == api::CONDITION_FAILED) return "it has changed";
+  return absl::StrCat(std::string(OutcomeName(failure.outcome)), ": ", api::Code_Name(failure.code),
+                      ": ", failure.message);
+}
+
+void ListSpared(const Context& context, const api::Table& table, const Item& item,
+                const std::string& why) {
+  const Item key = KeyItem(table, KeyOfBulkItem(table, item));
+  const Dialect dialect = Lossy(key).empty() ? context.dialect() : Dialect::kTyped;
+  PrintNote(absl::StrCat(JsonWriter().Item(key, dialect).text(), ": ", why));
+}
+
+void NoteOtherStores(const api::Table& table) {
+  if (model::WritesBehind(table) || table.sql_copy()) {
+    PrintWarning("the pair takes this table's changes on to PostgreSQL");
+  } else if (table.fence_space() != 0) {
+    PrintWarning("PostgreSQL's rows stay as they are, and the pair may write these items again");
+  }
+  if (table.has_regions()) {
+    PrintWarning(
+        "the changes reach all regions. They may overwrite other regions' writes that have not "
+        "arrived here");
+  }
+}
+
+}  // namespace fastpath::client::cli

@@ -1,0 +1,142 @@
+#include "client/cli/where.h"
+
+#include <algorithm>
+#include <string_view>
+#include <utility>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
+#include "client/formats/spelling.h"
+#include "client/partiql/key_ranges.h"
+#include "partition/expression/evaluate.h"
+#include "partition/expression/flat.h"
+#include "partition/model/codec.h"
+#include "partition/model/encoded.h"
+
+namespace fastpath::client::cli {
+namespace {
+
+absl::StatusOr<Conjuncts> ConjunctsOf(const std::string& text) {
+  if (!model::IsUtf8(text)) return absl::InvalidArgumentError("it is not UTF-8");
+  partiql::Terms in(text, {});
+  Conjuncts where = partiql::ParseWhere(in);
+  if (!in.At(partiql::Token::Kind::kEnd)) in.FailExpecting("AND, OR or the end");
+  if (in.LacksParameters()) return absl::InvalidArgumentError("write a value in place of ?");
+  if (!in.status().ok()) {
+    return absl::InvalidArgumentError(
+        absl::StrCat(absl::StripPrefix(in.status().message(), partiql::kMalformed),
+                     ". An example: \"total >= 100 AND city = 'Bonn'\""));
+  }
+  const absl::Status valid =
+      expression::ValidateCondition(expression::Sendable(partiql::AllOf(where)));
+  if (!valid.ok()) return valid;
+  return where;
+}
+
+// The operands after the first, unless that is a value.
+std::vector<const api::Operand*> LaterOperands(const api::Condition& test) {
+  if (test.has_comparison()) return {&test.comparison().right()};
+  if (test.has_between()) return {&test.between().low(), &test.between().high()};
+  if (test.begins_with().operand().has_path()) return {&test.begins_with().prefix()};
+  if (test.contains().operand().has_path()) return {&test.contains().element()};
+  std::vector<const api::Operand*> members;
+  for (const api::Operand& member : test.in().list()) {
+    if (test.in().operand().has_path()) members.push_back(&member);
+  }
+  return members;
+}
+
+}  // namespace
+
+CLI::Option* AddWhereOption(CLI::App& command, std::string& text, const char* help) {
+  const auto has_text = [](const std::string& given) {
+    return formats::WithoutBlanks(given).empty() ? "it is empty. TRUE matches all items" : "";
+  };
+  return command.add_option("--where", text, help)->check(has_text);
+}
+
+std::optional<Conjuncts> ParseWhereOption(const std::string& text) {
+  if (text.empty()) return Conjuncts();
+  absl::StatusOr<Conjuncts> where = ConjunctsOf(text);
+  if (!where.ok()) {
+    PrintError(absl::StrCat("--where: ", where.status().message()));
+    return std::nullopt;
+  }
+  for (const std::string& name : NamesInPlaceOfStrings(*where, text)) {
+    PrintWarning(absl::StrCat("--where compares with the attribute ", name,
+                              ". A string needs single quotes: '", name, "'"));
+  }
+  return *std::move(where);
+}
+
+std::vector<std::string> NamesInPlaceOfStrings(const Conjuncts& where, const std::string& text) {
+  std::vector<std::string> names;
+  const api::Condition all = partiql::AllOf(where);
+  for (const api::Condition* test : TestsOf(all)) {
+    const api::Comparator op = test->comparison().op();
+    const bool orders =
+        test->has_between() || (test->has_comparison() && op != api::EQ && op != api::NE);
+    for (const api::Operand* operand : LaterOperands(*test)) {
+      if (!operand->has_path()) continue;
+      const std::string& name = operand->path().steps(0).name();
+      if (!orders || absl::StrContains(text, absl::StrCat("\"", name, "\""))) names.push_back(name);
+    }
+  }
+  return names;
+}
+
+Condition ConditionOf(Conjuncts where) {
+  if (where.empty()) return {};
+  return {partiql::AllOf(std::move(where)), absl::OkStatus()};
+}
+
+std::vector<const api::Condition*> TestsOf(const api::Condition& condition) {
+  std::vector<const api::Condition*> tests, open = {&condition};
+  for (size_t i = 0; i < open.size(); ++i) {
+    const api::Condition& next = *open[i];
+    for (const api::Condition& part : next.all().list()) open.push_back(&part);
+    for (const api::Condition& part : next.any().list()) open.push_back(&part);
+    if (next.has_not_()) open.push_back(&next.not_());
+    if (!next.has_all() && !next.has_any() && !next.has_not_()) tests.push_back(&next);
+  }
+  return tests;
+}
+
+Conjuncts TakeTestsOfKeys(Conjuncts& where, const model::KeySchema& keys) {
+  Conjuncts of_keys, others;
+  for (api::Condition& part : where) {
+    const bool on_keys = std::ranges::any_of(expression::AttributesOf(part),
+                                             [&](std::string_view name) { return keys.Has(name); });
+    (on_keys ? of_keys : others).push_back(std::move(part));
+  }
+  where = std::move(others);
+  return of_keys;
+}
+
+absl::StatusOr<KeyConditions> QueriesFor(const Conjuncts& where, const model::KeySchema& keys) {
+  const auto ranges = partiql::FindKeyRanges(partiql::AllOf(where), keys);
+  if (!ranges.ok()) return ranges.status();
+  if (!ranges->has_value()) return KeyConditions();
+  std::vector<KeyCondition> queries;
+  for (const auto& [encoded, sorts] : **ranges) {
+    const absl::StatusOr<Value> partition = model::DecodeValue(encoded);
+    if (!partition.ok()) return partition.status();
+    for (const api::SortCondition& sort : sorts) {
+      const bool whole = sort.ByteSizeLong() == 0;
+      queries.push_back({*partition, whole ? SortCondition() : SortCondition(sort)});
+    }
+  }
+  return KeyConditions(std::move(queries));
+}
+
+std::string DottedPath(const api::Path& path) {
+  std::string text;
+  for (const api::Step& step : path.steps()) {
+    text += step.has_name() ? absl::StrCat(text.empty() ? "" : ".", step.name())
+                            : absl::StrCat("[", step.index(), "]");
+  }
+  return text;
+}
+
+}  // namespace fastpath::client::cli
