@@ -153,8 +153,9 @@ void Daemon::KeepHouse(const std::stop_token& stop) {
   for (; !stop.stop_requested(); SleepFor(ConfigWatch::kPollEvery, stop)) {
     file_.Poll();
     // The stream tells it if Fastpath does not answer.
-    if (counters_.active && !stop_.stop_requested())
-      WriteBulletin(*client_, pair, name_, counters_).IgnoreError();
+    if (!counters_.active || stop_.stop_requested()) continue;
+    WriteBulletin(*client_, pair, name_, counters_, copier_.News(), owed_.News(NowUs()))
+        .IgnoreError();
   }
 }
 

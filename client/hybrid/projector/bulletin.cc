@@ -2,6 +2,9 @@
 
 #include <algorithm>
 #include <chrono>
+#include <functional>
+#include <tuple>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
@@ -16,16 +19,54 @@ namespace {
 
 constexpr size_t kBulletinTexts = 100;
 constexpr size_t kBulletinTextBytes = 1500;
+constexpr size_t kBulletinSqlErrorBytes = 250;
 constexpr std::chrono::seconds kBulletinDeadline{2};
+
+std::string BoundedText(const std::string& text, size_t limit_bytes) {
+  size_t end = std::min(text.size(), limit_bytes);
+  while (end > 0 && (text[end] & 0xc0) == 0x80) --end;  // Not within a character.
+  return text.substr(0, end);
+}
 
 client::Literal BoundedList(std::vector<std::string> texts) {
   texts.resize(std::min(texts.size(), kBulletinTexts));
-  for (std::string& text : texts) {
-    size_t end = std::min(text.size(), kBulletinTextBytes);
-    while (end > 0 && (text[end] & 0xc0) == 0x80) --end;  // Not within a character.
-    text.resize(end);
-  }
+  for (std::string& text : texts) text = BoundedText(text, kBulletinTextBytes);
   return TextList(texts);
+}
+
+std::string SqlErrorText(const std::string& error) {
+  return model::IsUtf8(error) ? BoundedText(error, kBulletinSqlErrorBytes) : "see the log";
+}
+
+client::Value ValueOfSqlNews(const SqlNews& sql) {
+  client::Item tables;
+  for (const bool live : {false, true}) {
+    for (const auto& [name, table] : sql.tables) {
+      if ((table.state == "live") != live || tables.size() == kBulletinTexts) continue;
+      tables.Set(name, client::Value::Map(client::MakeItem(
+                           {{"state", table.state}, {"error", SqlErrorText(table.error)}})));
+    }
+  }
+  client::Item news =
+      client::MakeItem({{"lag_ms", sql.lag_ms}, {"error", SqlErrorText(sql.error)}});
+  news.Set("tables", client::Value::Map(std::move(tables)));
+  return client::Value::Map(std::move(news));
+}
+
+client::Value ValueOfOwedNews(std::vector<OwedNews> owed) {
+  std::ranges::sort(owed, std::greater<>(), [](const OwedNews& news) {
+    return std::tuple(news.full, news.failing, news.aside, news.lag_ms);
+  });
+  owed.resize(std::min(owed.size(), kBulletinTexts));
+  client::Item tables;
+  for (const OwedNews& news : owed) {
+    tables.Set(news.table, client::Value::Map(client::MakeItem({{"waiting", news.waiting},
+                                                                {"aside", news.aside},
+                                                                {"lag_ms", news.lag_ms},
+                                                                {"full", news.full},
+                                                                {"failing", news.failing}})));
+  }
+  return client::Value::Map(std::move(tables));
 }
 
 std::vector<std::string> LagTexts(const Counters& counters, int64_t now_us) {
@@ -60,26 +101,28 @@ uint64_t MarkOfServer(const std::string& server_started) {
 }
 
 absl::Status WriteBulletin(client::Client& client, const std::string& pair,
-                           const std::string& daemon, Counters& counters) {
+                           const std::string& daemon, Counters& counters, const SqlNews& sql,
+                           std::vector<OwedNews> owed) {
   std::vector<std::string> errors;
   for (const auto& [mapping, error] : counters.notices.errors()) {
     errors.push_back(absl::StrCat(error.at_s, " ", mapping, " ", error.text));
   }
   const Health health = HealthOf(counters, NowUs());
   const uint64_t delays = std::max<uint64_t>(counters.delays.exchange(0), 1);
-  const client::Item item =
-      client::MakeItem({{"key", pair + "/status"},
-                        {"at", NowS()},
-                        {"daemon", daemon},
-                        {"server", counters.server.load()},
-                        {"following", health.alive},
-                        {"health", health.words},
-                        {"partial", counters.mappings_partial > 0},
-                        {"lag_ms", LagMs(counters, NowUs())},
-                        {"lags", TextList(LagTexts(counters, NowUs()))},
-                        {"delay_us", counters.delays_us.exchange(0) / delays},
-                        {"warnings", BoundedList(counters.notices.warnings())},
-                        {"errors", BoundedList(std::move(errors))}});
+  client::Item item = client::MakeItem({{"key", pair + "/status"},
+                                        {"at", NowS()},
+                                        {"daemon", daemon},
+                                        {"server", counters.server.load()},
+                                        {"following", health.alive},
+                                        {"health", health.words},
+                                        {"partial", counters.mappings_partial > 0},
+                                        {"lag_ms", LagMs(counters, NowUs())},
+                                        {"lags", TextList(LagTexts(counters, NowUs()))},
+                                        {"delay_us", counters.delays_us.exchange(0) / delays},
+                                        {"warnings", BoundedList(counters.notices.warnings())},
+                                        {"errors", BoundedList(std::move(errors))}});
+  if (!sql.tables.empty()) item.Set("sql", ValueOfSqlNews(sql));
+  if (!owed.empty()) item.Set("owed", ValueOfOwedNews(std::move(owed)));
   const auto put =
       client.Put(kPairTable, item, client::PutOptions().Deadline(kBulletinDeadline)).Wait();
   return put.ok() ? absl::OkStatus() : ToStatus(put.failure(), "save the daemon's status");

@@ -3,7 +3,12 @@
 //
 //   PAIR/status   {at: N, following: BOOL, health: S, lag_ms: N, warnings: L of S,
 //                  errors: L of "TIME MAPPING TEXT", delay_us: N, lags: L of "MS MAPPING",
-//                  partial: BOOL, daemon: S, server: N}
+//                  partial: BOOL, daemon: S, server: N, sql: M, owed: M}
+//   sql           {lag_ms: N, error: S, tables: M of {state: S, error: S}}
+//   owed          M of {waiting: N, aside: N, lag_ms: N, full: BOOL, failing: BOOL}
+//
+// `sql` has the tables in SQL, and `owed` those that are written behind. Both are for
+// client/attention/pairs.h, and absent if they have no table.
 //
 // `delay_us` is for repositories: the mean time from a commit to its first item, since the last
 // bulletin. Mappings with a query do not count. It is 0 if there was no commit.
@@ -40,12 +45,32 @@ struct Bulletin {
   uint64_t LagMsOf(const std::string& mapping) const;
 };
 
+struct SqlNews {
+  struct Table {
+    std::string state;
+    std::string error = {};
+  };
+  uint64_t lag_ms = 0;  // The age of the live copies.
+  std::string error;    // Why the last round has failed.
+  std::map<std::string, Table> tables;
+};
+
+struct OwedNews {
+  std::string table;
+  uint64_t waiting = 0;
+  uint64_t aside = 0;
+  uint64_t lag_ms = 0;
+  bool full = false;
+  bool failing = false;
+};
+
 // Never-change. It differs between a server and its clone, since it comes from the start time.
 uint64_t MarkOfServer(const std::string& server_started);
 
-// Keeps at most 100 warnings and 100 errors.
+// Keeps at most 100 warnings, errors, tables in SQL and tables that owe: troubled tables first.
 absl::Status WriteBulletin(client::Client& client, const std::string& pair,
-                           const std::string& daemon, Counters& counters);
+                           const std::string& daemon, Counters& counters, const SqlNews& sql,
+                           std::vector<OwedNews> owed);
 absl::StatusOr<std::optional<Bulletin>> ReadBulletin(client::Client& client,
                                                      const std::string& pair);
 

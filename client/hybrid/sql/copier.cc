@@ -107,7 +107,7 @@ void SqlCopier::Saw(const SqlRound& round) {
   const std::lock_guard lock(mutex_);
   if (!std::exchange(failure_, "").empty()) spdlog::info("sql_copies_go_on");
   states_.clear();
-  for (const SqlCopy& copy : round.copies().all) states_[copy.name()] = copy.state;
+  for (const SqlCopy& copy : round.copies().all) states_[copy.name()] = {copy.state, copy.error};
   succeeded_at_ = Clock::now();
   current_at_ = succeeded_at_ - round.copies().age;
   rows_ += round.rows();
@@ -121,19 +121,26 @@ void SqlCopier::Failed(const absl::Status& status) {
   }
 }
 
-std::map<std::string, std::string> SqlCopier::States() const {
+std::map<std::string, SqlNews::Table> SqlCopier::States() const {
   if (!config_.present) return {};
-  std::map<std::string, std::string> states = states_;
-  for (const std::string& table : config_.tables) states.try_emplace(table, copy_state::kNew);
+  std::map<std::string, SqlNews::Table> states = states_;
+  for (const std::string& table : config_.tables)
+    states.try_emplace(table, SqlNews::Table{copy_state::kNew});
   return states;
+}
+
+SqlNews SqlCopier::News() const {
+  const std::lock_guard lock(mutex_);
+  const int64_t lag_ms = (Clock::now() - current_at_) / std::chrono::milliseconds(1);
+  return {static_cast<uint64_t>(std::max<int64_t>(lag_ms, 0)), failure_, States()};
 }
 
 std::string SqlCopier::Trouble() const {
   const std::lock_guard lock(mutex_);
   const Clock::time_point now = Clock::now();
-  for (const auto& [table, state] : States()) {
-    if (state != copy_state::kLive) {
-      return absl::StrCat("the SQL copy of ", table, " is incomplete (", state,
+  for (const auto& [table, copy] : States()) {
+    if (copy.state != copy_state::kLive) {
+      return absl::StrCat("the SQL copy of ", table, " is incomplete (", copy.state,
                           "): see `fastpath-pair status`");
     }
     if (!failure_.empty() && now - succeeded_at_ > kFailingIsTrouble) {
@@ -154,8 +161,8 @@ std::string SqlCopier::MetricsText() const {
   const Clock::duration lag = Clock::now() - current_at_;
   monitoring::MetricFamilies families("fastpath_pair_");
   families.Begin("sql_current", Gauge, "1: the table's copy is complete, and less than 30 s old");
-  for (const auto& [table, state] : States()) {
-    families.Add(state == copy_state::kLive && lag <= kSqlCopyFarBehind ? 1 : 0,
+  for (const auto& [table, copy] : States()) {
+    families.Add(copy.state == copy_state::kLive && lag <= kSqlCopyFarBehind ? 1 : 0,
                  {{"table", table}});
   }
   families.Begin("sql_lag_seconds", Gauge, "The age of the complete copies");

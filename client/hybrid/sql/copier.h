@@ -15,6 +15,7 @@
 
 #include "absl/status/statusor.h"
 #include "client/hybrid/mapping/pair_config.h"
+#include "client/hybrid/projector/bulletin.h"
 #include "client/hybrid/sql/round.h"
 #include "client/hybrid/workers/worker.h"
 
@@ -29,6 +30,7 @@ class SqlCopier {
   // Empty: all copies are live and current, or the file has no [sql].
   std::string Trouble() const;
   std::string MetricsText() const;
+  SqlNews News() const;
 
  private:
   using Clock = std::chrono::steady_clock;
@@ -39,7 +41,7 @@ class SqlCopier {
   absl::Status Connect(const PairConfig::Sql& config, const std::stop_token& stop);
   void Saw(const SqlRound& round);
   void Failed(const absl::Status& status);
-  std::map<std::string, std::string> States() const;  // REQUIRES: mutex_.
+  std::map<std::string, SqlNews::Table> States() const;  // REQUIRES: mutex_.
 
   client::Options fastpath_;
   std::optional<SqlSession> session_;  // Only the worker uses these two.
@@ -47,8 +49,8 @@ class SqlCopier {
 
   mutable std::mutex mutex_;
   PairConfig::Sql config_;
-  std::map<std::string, std::string> states_;    // As the last round saw them.
-  Clock::time_point current_at_ = Clock::now();  // The live copies' moment.
+  std::map<std::string, SqlNews::Table> states_;  // As the last round saw them.
+  Clock::time_point current_at_ = Clock::now();   // The live copies' moment.
   Clock::time_point succeeded_at_ = Clock::now();
   std::string failure_;  // The last round's error.
   uint64_t rows_ = 0;

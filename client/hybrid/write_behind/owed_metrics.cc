@@ -98,6 +98,22 @@ void OwedMetrics::AddDelaysLocked(monitoring::MetricFamilies& families) const {
   }
 }
 
+std::vector<OwedNews> OwedMetrics::News(int64_t now_us) const {
+  std::lock_guard lock(mutex_);
+  std::vector<OwedNews> all;
+  for (const auto& [name, table] : tables_) {
+    Backlog sum;
+    double age_s = 0;
+    for (const auto& [bucket, group] : table.groups) {
+      sum.Add(group.counts);
+      if (group.oldest_us != 0) age_s = std::max(age_s, SecondsSince(group.oldest_us, now_us));
+    }
+    all.push_back({name, sum.waiting, sum.aside, static_cast<uint64_t>(1000 * age_s),
+                   sum.fullest >= 1, table.failing});
+  }
+  return all;
+}
+
 std::string OwedMetrics::Text(int64_t now_us) const {
   monitoring::MetricFamilies families("fastpath_pair_");
   std::lock_guard lock(mutex_);

@@ -9,7 +9,9 @@
 #include <map>
 #include <mutex>
 #include <string>
+#include <vector>
 
+#include "client/hybrid/projector/bulletin.h"
 #include "client/owed.h"
 #include "partition/protocol/map.h"
 
@@ -31,6 +33,7 @@ class OwedMetrics {
   void Forget(const std::string& table);
 
   std::string Text(int64_t now_us) const;  // For Prometheus.
+  std::vector<OwedNews> News(int64_t now_us) const;
 
  private:
   static constexpr std::array kDelayBoundsS = {0.1, 0.25, 0.5, 1.0, 2.0, 5.0, 30.0, 300.0};
