@@ -22,7 +22,7 @@ if(FASTPATH_CLIENT_ONLY)
   return()
 endif()
 
-set(FASTPATH_COLD "client/(monitoring|process|rollout|usage)/" "client/cli/([a-z_]*[.]cc|backup/|bulk/|cluster/|keys/|mirror/|import/import[.]cc)"
+set(FASTPATH_COLD "client/(attention|monitoring|process|rollout|usage)/" "client/cli/([a-z_]*[.]cc|backup/|bulk/|cluster/|keys/|mirror/|import/import[.]cc)"
                   "client/hybrid/(commands|modes|setup)/" "client/hybrid/sql/(check_sql|report|schema|upkeep)[.]cc")
 
 # The C++ lines of the top README.md.
@@ -91,6 +91,12 @@ add_library(fastpath_mirror STATIC ${mirror})
 target_link_libraries(fastpath_mirror PUBLIC fastpath_aws fastpath_rollout)
 fastpath_above_model(fastpath_mirror)
 
+# The troubles of applications, for the command line and the console.
+file(GLOB attention CONFIGURE_DEPENDS attention/*.cc)
+add_library(fastpath_attention STATIC ${attention})
+target_link_libraries(fastpath_attention PUBLIC fastpath_client PRIVATE fastpath_mirror)
+fastpath_above_model(fastpath_attention)
+
 # Help, completion and advice on wrong command lines, in all three programs.
 find_package(CLI11 REQUIRED)
 add_library(fastpath_usage STATIC usage/guess.cc usage/help.cc usage/usage.cc)
@@ -103,7 +109,7 @@ file(GLOB cli CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/cli/*.cc cli/backup/
 list(REMOVE_ITEM cli ${CMAKE_CURRENT_SOURCE_DIR}/cli/main.cc)
 add_library(fastpath_cli STATIC ${cli})
 target_link_libraries(fastpath_cli PUBLIC fastpath_backup fastpath_triggers CLI11::CLI11
-                      PRIVATE fastpath_mirror fastpath_monitoring fastpath_partiql fastpath_process fastpath_usage)
+                      PRIVATE fastpath_attention fastpath_mirror fastpath_monitoring fastpath_partiql fastpath_process fastpath_usage)
 fastpath_above_model(fastpath_cli)
 add_executable(fastpath cli/main.cc)
 target_link_libraries(fastpath PRIVATE fastpath_cli fastpath_build_version)

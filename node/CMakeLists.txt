@@ -33,7 +33,7 @@ find_package(ZLIB REQUIRED)
 file(GLOB_RECURSE gateway CONFIGURE_DEPENDS gateway/*.cc)
 add_library(fastpath_gateway STATIC ${gateway})
 target_link_libraries(fastpath_gateway PUBLIC fastpath_backup fastpath_partiql
-                      PRIVATE fastpath_partition OpenSSL::Crypto ZLIB::ZLIB)
+                      PRIVATE fastpath_attention fastpath_partition OpenSSL::Crypto ZLIB::ZLIB)
 fastpath_above_model(fastpath_gateway)
 
 # The console's page, as string literals.

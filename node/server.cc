@@ -197,6 +197,7 @@ void Server::Take(uint64_t session_id, Session& session, const api::Request& req
     api::Reply reply;
     reply.set_code(api::OVERLOADED);
     reply.set_message(why);
+    refusals_.Count(taken.op, taken.table, reply, now);
     return Send(session, request.id(), taken.op, /*may_have_written=*/false, reply);
   }
   const uint64_t token = ++last_token_;
@@ -204,7 +205,7 @@ void Server::Take(uint64_t session_id, Session& session, const api::Request& req
     traces_.Begin(token, request.trace());
   } else if (api::Reply* reply =
                  router_->ServeAtOnce(request, traits, row_key, *session.pass, now)) {
-    Measure(taken, api::OK);
+    refusals_.Count(taken.op, taken.table, *reply, Measure(taken, api::OK));
     return Send(session, taken.id, taken.op, /*may_have_written=*/false, *reply);
   }
   ++session.in_flight;
@@ -220,7 +221,20 @@ void Server::Take(uint64_t session_id, Session& session, const api::Request& req
     taken.queued = true;
   }
   requests_.emplace(token, std::move(taken));
-  router_->Serve(request, traits, session.pass, Completion(token, request, traits.effect.writes));
+  ReplyDone done = Completion(token, request, traits.effect.writes);
+  if (request.has_hot()) done = AddingRefusals(request, session.pass, std::move(done));
+  router_->Serve(request, traits, session.pass, std::move(done));
+}
+
+ReplyDone Server::AddingRefusals(const api::Request& request, std::shared_ptr<Pass> pass,
+                                 ReplyDone done) {
+  return lifetime_.Guard([this, request = api::Request(request), pass = std::move(pass),
+                          done = std::move(done)](api::Reply& reply) mutable {
+    if (reply.has_hot()) {
+      refusals_.Describe(env_.clock->Monotonic(), pass->PermitFor(request), *reply.mutable_hot());
+    }
+    std::move(done)(reply);
+  });
 }
 
 // A write that waits for a dead group of an index is not late: that would refuse all other writes.
@@ -280,6 +294,7 @@ void Server::Finish(uint64_t token, api::Reply& reply) {
   request_bytes_ -= request.bytes;
   if (request.queued) --writes_in_flight_;
   const Micros now = Measure(request, reply.code());
+  refusals_.Count(request.op, request.table, reply, now);
   if (!traces_.idle()) traces_.End(token, request.op, reply.code(), request.arrived, now);
   router_->UseIds(reply);
   if (reply.has_hot()) {
@@ -371,6 +386,7 @@ void Server::AskToRenew(bool only_nodes) {
 
 void Server::Tick() {
   const Micros now = env_.clock->Monotonic();
+  refusals_.Tick(now);
   std::vector<uint64_t> overdue;
   for (const auto& [token, request] : requests_) {
     if (request.deadline <= now) overdue.push_back(token);

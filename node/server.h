@@ -19,6 +19,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "node/access/key_store.h"
+#include "node/admin/refusals.h"
 #include "node/environment/environment.h"
 #include "node/environment/lifetime.h"
 #include "node/recent_latency.h"
@@ -73,6 +74,7 @@ class Server {
   const char* Overload(const Session& session, const InFlight& request);
   const char* WritesAreLate(const InFlight& request);
   ReplyDone Completion(uint64_t token, const api::Request& request, bool writes);
+  ReplyDone AddingRefusals(const api::Request& request, std::shared_ptr<Pass> pass, ReplyDone done);
   void Finish(uint64_t token, api::Reply& reply);
   Micros Measure(const InFlight& request, api::Code code);  // Returns the time of its end.
   const char* Undeliverable(const Session& session, size_t bytes) const;
@@ -98,6 +100,7 @@ class Server {
   TraceLog traces_;
   SlowRequests slow_;
   RecentLatency recent_latency_;
+  Refusals refusals_;
   Lifetime lifetime_;
 };
 

@@ -179,6 +179,17 @@ std::string RandomName() {
   return absl::StrCat(absl::Hex(random(), absl::kZeroPad8), absl::Hex(random(), absl::kZeroPad8));
 }
 
+std::optional<State> StateOfText(const std::string& text) {
+  const Json json(text);
+  State state;
+  VisitFields(state, [&](const std::string& name, auto& field) { ReadField(json[name], field); });
+  for (Sweep* sweep : {&state.checkpoint.repair, &state.verifying.sweep}) {
+    if (sweep->segments.size() != kSegments) *sweep = {};
+  }
+  if (json["format"].Integer() != kStateFormat || !IsValid(state)) return std::nullopt;
+  return state;
+}
+
 StateItem::StateItem(const Table& first_target)
     : table_{first_target.dynamo, kStateTable, first_target.patience}, name_(first_target.name) {}
 
@@ -194,14 +205,10 @@ absl::StatusOr<State> StateItem::Read() const {
     return absl::NotFoundError(
         absl::StrCat("there is no mirror into ", name_, " at ", table_.dynamo->origin()));
   }
-  const std::string text = item["state"]["S"].Text();
-  const Json json(text);
-  State state{.revision = item["revision"]["S"].Text()};
-  VisitFields(state, [&](const std::string& name, auto& field) { ReadField(json[name], field); });
-  for (Sweep* sweep : {&state.checkpoint.repair, &state.verifying.sweep}) {
-    if (sweep->segments.size() != kSegments) *sweep = {};
+  if (std::optional<State> state = StateOfText(item["state"]["S"].Text())) {
+    state->revision = item["revision"]["S"].Text();
+    return *std::move(state);
   }
-  if (json["format"].Integer() == kStateFormat && IsValid(state)) return state;
   return absl::FailedPreconditionError(absl::StrCat("the item ", name_, " of ", table_.Shown(),
                                                     " is damaged, or from a newer version"));
 }

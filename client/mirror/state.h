@@ -160,6 +160,8 @@ struct State {
 };
 
 std::string RandomName();
+// Reads the item's attribute `state`. Nothing: it is damaged, or from a newer version.
+std::optional<State> StateOfText(const std::string& text);
 
 // The item of the mirror into one table. NotFound: there is no such mirror.
 class StateItem {

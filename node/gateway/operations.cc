@@ -6,6 +6,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "node/gateway/backups/operations.h"
+#include "node/gateway/console/describe_attention.h"
 #include "node/gateway/console/describe_cluster.h"
 #include "node/gateway/items/operations.h"
 #include "node/gateway/partiql/operations.h"
@@ -64,6 +65,7 @@ constexpr Operation kOperations[] = {
 };
 static_assert(std::ranges::is_sorted(kOperations, {}, &Operation::name));
 constexpr Operation kConsoleOperations[] = {
+    {"DescribeAttention", NoParametersShape, console::DescribeAttention},
     {"DescribeCluster", NoParametersShape, console::DescribeCluster},
 };
 constexpr Operation kStreamOperations[] = {

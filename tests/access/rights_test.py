@@ -95,7 +95,7 @@ NATIVE = {
 }
 UNSIGNED = "Request must contain either a valid (registered) AWS access key ID or X.509 certificate."
 REFUSAL = {ID: 7, CODE: 30, MESSAGE: b"the access key is missing, wrong, expired or revoked"}
-SERVICES = {"DescribeCluster": "FastpathConsole",
+SERVICES = {"DescribeAttention": "FastpathConsole", "DescribeCluster": "FastpathConsole",
             **dict.fromkeys(("ListStreams", "DescribeStream", "GetShardIterator", "GetRecords"), "DynamoDBStreams_20120810")}
 BACKUP_CALLS = re.findall(r'OnWorker<[^>]+>\(\s*"(\w+)"', (ROOT / "node/gateway/backups/operations.cc").read_text(encoding="utf-8"))
 ITEM = {"id": {"S": "a"}}
@@ -151,6 +151,7 @@ def http_calls(table, shard, iterator):
         ("DescribeStream", stream, "read"),
         ("GetShardIterator", {**stream, "ShardId": shard, "ShardIteratorType": "TRIM_HORIZON"}, "read"),
         ("GetRecords", {"ShardIterator": iterator}, "read"),
+        ("DescribeAttention", {}, ""),
         ("DescribeCluster", {}, "view"),
         *((name, {}, "admin") for name in BACKUP_CALLS),
     ]

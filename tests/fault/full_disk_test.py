@@ -166,6 +166,7 @@ def one_disk_fills_while_the_others_go_on(cluster):
     eventually("health tells", lambda: small.ask("/health") == (200, "ok; the disk is full\n"))
     eventually("the metric tells", lambda: "\nfastpath_disk_full 1\n" in small.ask("/metrics")[1])
     eventually("status tells", lambda: "free of 50.0 MiB, full\n" in cluster.fastpath("cluster", "status"))
+    eventually("hot tells", lambda: "its disk is full" in cluster.fastpath("cluster", "hot"))
     cluster.follow_runbook()
     cluster.expect_room()
 

@@ -58,7 +58,8 @@ api::SplitsStatus SplitsIn(const ClusterView& view) {
   return status;
 }
 
-void PrintStatusJson(const ClusterView& view, const Result<api::ClusterResult>& placement) {
+void PrintStatusJson(Context& context, const ClusterView& view,
+                     const Result<api::ClusterResult>& placement) {
   JsonWriter json;
   json.BeginObject();
   json.Name("cluster_id").String(absl::BytesToHexString(view.map.cluster_id()));
@@ -121,6 +122,7 @@ void PrintStatusJson(const ClusterView& view, const Result<api::ClusterResult>& 
   json.Name("warnings").BeginArray();
   for (const std::string& risk : RisksOf(view)) json.String(risk);
   json.EndArray();
+  WriteAttention(context, view, json);
   if (placement.ok()) WritePlacement(*placement, json.Name("placement"));
   WriteSplits(SplitsIn(view), json.Name("splits"));
   PrintLine(json.EndObject().text());
@@ -163,7 +165,8 @@ std::string ReplicasText(const ClusterView& view, const api::GroupDescriptor& gr
   return text;
 }
 
-void PrintStatus(const ClusterView& view, const Result<api::ClusterResult>& placement) {
+void PrintStatus(Context& context, const ClusterView& view,
+                 const Result<api::ClusterResult>& placement) {
   PrintNodes(view);
   PrintLine("");
   std::vector<std::vector<std::string>> rows = {
@@ -189,6 +192,7 @@ void PrintStatus(const ClusterView& view, const Result<api::ClusterResult>& plac
   PrintSplits(SplitsIn(view));
   PrintDisks(view);
   for (const std::string& hold : HoldsInWords(view)) PrintLine(hold);
+  PrintAttention(context, view);
   for (const std::string& risk : RisksOf(view)) PrintLine("warning: " + risk);
   PrintUnreachable(view);
 }
@@ -223,7 +227,7 @@ Exit Status(Context& context, bool strict) {
   const Result<api::ClusterResult> placement =
       context.client().ManageCluster({}, Patience(context)).Wait();
   if (placement.ok()) view->placement = *placement;
-  context.json ? PrintStatusJson(*view, placement) : PrintStatus(*view, placement);
+  (context.json ? PrintStatusJson : PrintStatus)(context, *view, placement);
   return strict && !RisksOf(*view).empty() ? kRefused : kOk;
 }
 

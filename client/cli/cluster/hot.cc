@@ -179,7 +179,7 @@ void Diagnose(Heat& heat, int data_groups) {
 
 std::string RateText(double rate) { return absl::StrFormat("%.1f", rate); }
 
-void PrintHeatJson(const Heat& heat) {
+void PrintHeatJson(Context& context, const Heat& heat, const ClusterView& view) {
   JsonWriter json;
   const auto begin = [&json](uint32_t group, const Rates& rates) {
     json.BeginObject().Name("group").Number(group);
@@ -212,7 +212,8 @@ void PrintHeatJson(const Heat& heat) {
     if (!key.key.empty()) json.Name("table").String(key.table).Name("key").Raw(key.key);
     json.EndObject();
   }
-  PrintLine(json.EndArray().EndObject().text());
+  WriteAttention(context, view, json.EndArray());
+  PrintLine(json.EndObject().text());
 }
 
 void PrintLargeKeys(const Heat& heat) {
@@ -276,10 +277,11 @@ Exit ShowHot(Context& context, size_t limit) {
   heat.groups.resize(std::min(limit, heat.groups.size()));
   heat.keys.resize(std::min(limit, heat.keys.size()));
   heat.waits.resize(std::min(limit, heat.waits.size()));
-  context.json ? PrintHeatJson(heat) : PrintHeat(heat, *view);
+  context.json ? PrintHeatJson(context, heat, *view) : PrintHeat(heat, *view);
   if (!context.json) {
     PrintLargeKeys(heat);
     PrintWaits(heat);
+    PrintAttention(context, *view);
   }
   PrintUnreachable(*view);
   return kOk;
@@ -291,7 +293,7 @@ void AddHot(CLI::App& cluster, Context& context, Exit& exit) {
   auto limit = std::make_shared<size_t>(10);
   CLI::App* command = cluster.add_subcommand(
       "hot",
-      "The groups and keys with most reads, writes and waits in the last minutes, with advice");
+      "Why is it slow? The busiest groups and keys, waits and throttling of the last minutes");
   command->add_option("--limit", *limit, "How many of each")
       ->check(CLI::Range(1, 10000))
       ->capture_default_str();

@@ -16,6 +16,10 @@ void AddHot(CLI::App& cluster, Context& context, Exit& exit);
 void AddBugReport(CLI::App& cluster, Context& context, Exit& exit);
 void AddRepairTime(CLI::App& cluster, Context& context, Exit& exit);
 
+// --- attention.cc: both ask the cluster what applications suffer from
+void PrintAttention(Context& context, const ClusterView& view);
+void WriteAttention(Context& context, const ClusterView& view, JsonWriter& json);  // As a member.
+
 // --- enable_splits.cc
 void AddEnableSplits(CLI::App& cluster, Context& context, Exit& exit);
 // The state of `enable-splits`, each index that is being migrated, and the progress of splits.

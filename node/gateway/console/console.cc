@@ -22,6 +22,7 @@ constexpr std::string_view kReadingTargets[] = {"DynamoDB_20120810.DescribeConti
                                                 "DynamoDB_20120810.ListTagsOfResource",
                                                 "DynamoDB_20120810.Query",
                                                 "DynamoDB_20120810.Scan",
+                                                "FastpathConsole.DescribeAttention",
                                                 "FastpathConsole.DescribeCluster"};
 constexpr std::string_view kWritingTargets[] = {
     "DynamoDB_20120810.CreateTable",     "DynamoDB_20120810.DeleteItem",

@@ -62,6 +62,7 @@ foreach(suite catalogue servers role_settings clones)
   pair_suite(hybrid_${suite}_pg18 ${here}/on_postgres_18 ${python} ${here}/${suite}_test.py --second-server)
 endforeach()
 
+pair_suite(hybrid_attention ${python} ${here}/attention_test.py)
 pair_suite(hybrid_sql_copy ${python} ${here}/sql/copy_test.py)
 pair_suite(hybrid_sql_copy_pg18 ${here}/on_postgres_18 ${python} ${here}/sql/copy_test.py Views Commands.test_check_warns_of_exposure_and_of_a_wrong_encoding)
 pair_suite(hybrid_sql_faults ${python} ${here}/sql/faults_test.py)
