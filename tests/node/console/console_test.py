@@ -27,6 +27,12 @@ def call(node, target="FastpathConsole.DescribeCluster", body="{}", **headers):
     return node.ask("/console/api", method="POST", body=body, headers={"X-Amz-Target": target, **headers})
 
 
+def install():
+    """axe.js is replaced in one step, because the other suite may be reading it."""
+    npm.install_for_browser(HERE, PACKAGES)
+    pathlib.Path(shutil.copy(HERE / "axe.js", PACKAGES / f"axe.{os.getpid()}")).replace(PACKAGES / "axe.js")
+
+
 def back_up_a_deleted_table(node, key):
     os.environ["AWS_EC2_METADATA_DISABLED"] = "true"
     access_key, secret = key.read_text().split()
@@ -58,7 +64,7 @@ class WithNodes(unittest.TestCase):
 class DailyWork(WithNodes):
     @npm.needs_chromium
     def test_tables_items_statements_and_pairs(self):
-        npm.install_for_browser(HERE, PACKAGES)
+        install()
         shutil.copytree(HERE / "work", PACKAGES / "work", dirs_exist_ok=True)
         key = self.admin_key()
         node = self.start("1", "--groups=2", "--admin-key-file", key, "--require-keys", "--backup-folder", self.folder / "backups")
@@ -91,7 +97,7 @@ class DailyWork(WithNodes):
 class Console(WithNodes):
     @npm.needs_chromium
     def test_the_page(self):
-        npm.install_for_browser(HERE, PACKAGES)
+        install()
         for file in (HERE / "page.test.js", ROOT / "node/gateway/console/page/sha256.js"):
             shutil.copy(file, PACKAGES)
         key = self.admin_key()
@@ -111,7 +117,7 @@ class Console(WithNodes):
 
     @npm.needs_chromium
     def test_the_page_of_regions(self):
-        npm.install_for_browser(HERE, PACKAGES)
+        install()
         shutil.copy(HERE / "regions.test.js", PACKAGES)
         east, west = regions = self.enterContext(Regions(BIN, self.folder, groups=1, settings="[gateway]\ninsecure_no_auth = true"))
         regions.create("posts", "--partition-key", "id:S", "--counter", "likes")

@@ -7,6 +7,7 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { promisify } from "node:util";
 import { chromium } from "playwright-core";
+import { checkAccessibility } from "./axe.js";
 import { choose, type } from "./person.js";
 import { hex, hmac } from "./sha256.js";
 
@@ -26,7 +27,11 @@ const sees = (place, hasText) => page.locator(place, { hasText }).first().waitFo
 const press = (name, role = "button") => page.getByRole(role, { name, exact: true }).first().click();
 const follow = (name) => press(name, "link");
 const column = (number) => page.locator(`td:nth-child(${number})`).allTextContents();
-const picture = (name) => FASTPATH_PICTURES && page.screenshot({ path: `${FASTPATH_PICTURES}/${name}.png`, fullPage: true });
+
+async function picture(name) {
+  if (FASTPATH_PICTURES) await page.screenshot({ path: `${FASTPATH_PICTURES}/${name}.png`, fullPage: true });
+  await checkAccessibility(page, name);
+}
 
 async function signIn(line) {
   await type(page.getByLabel("Access key ID"), line.trim());
@@ -80,6 +85,7 @@ const steps = {
     await picture("overview");
     await follow("Slow operations");
     await sees("tr", /^writesessionsok/);
+    await picture("slow");
   },
   async "tables have their sizes"() {
     await follow("Tables");
@@ -224,6 +230,7 @@ const steps = {
     await sees("[aria-label=Cluster]", "18 groups cannot take writes");
     await picture("unavailable");
     process.kill(FIRST, "SIGKILL");
+    await sees("[aria-label=Cluster]", "Not known");
     await follow("Tables");
     await sees("#problem", "does not answer");
   },

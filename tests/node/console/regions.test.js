@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { chromium } from "playwright-core";
+import { checkAccessibility } from "./axe.js";
 
 const { CHROMIUM, CONSOLE, FASTPATH_PICTURES, WEST } = process.env;
 
@@ -28,8 +29,9 @@ test("the console shows regions, lag and conflicts", async () => {
     process.kill(WEST, "SIGKILL");
     await sees("tr", /^postswestno answer([5-9]|\d\d)[\d.]* s/);
     if (FASTPATH_PICTURES) await page.screenshot({ path: `${FASTPATH_PICTURES}/regions.png` });
+    await checkAccessibility(page, "regions");
     await follow("Overview");
-    await sees("[aria-label=Warnings]", "Table posts, region west: ");
+    await sees("[aria-label='Needs attention'] tr", /^postsregion west: /);
     await sees("[aria-label=Cluster]", "Needs attention");
     assert.deepEqual(wrong, []);
   } finally {

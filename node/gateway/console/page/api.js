@@ -2,12 +2,15 @@
 // the signing keys of today and tomorrow.
 import { hex, hmac, sha256 } from "./sha256.js";
 
-const PATH = "/console/api";
+const PATH = "/console/api"; // The node sees this path, also if a proxy serves the page below another.
 const SCOPE = ["us-fastpath-1", "dynamodb", "aws4_request"];
 const DAY_MS = 86400000;
 const PATIENCE_MS = 15000;
 const BODY_LIMIT_BYTES = 4 << 20; // As in node/io/http.cc.
 const BAD_KEY = /UnrecognizedClient|InvalidSignature|IncompleteSignature|ExpiredToken|MissingAuthentication/;
+
+// Tells the tabs of several clusters apart.
+export const PLACE = location.host + location.pathname.replace(/\/$/, "");
 
 let settings = { needsKey: true };
 let clockAheadMs = 0;
@@ -56,8 +59,8 @@ function signedHeaders(headers, body) {
   };
 }
 
-async function ask(path, options) {
-  const response = await fetch(path, { ...options, signal: AbortSignal.timeout(PATIENCE_MS) }).catch(() => {
+async function ask(name, options) {
+  const response = await fetch(new URL(name, import.meta.url), { ...options, signal: AbortSignal.timeout(PATIENCE_MS) }).catch(() => {
     throw new Refusal("", "This node does not answer. The page may be out of date.", true);
   });
   const answer = await response.json().catch(() => null);
@@ -68,7 +71,7 @@ async function ask(path, options) {
 }
 
 export async function connect() {
-  settings = await ask("/console/settings");
+  settings = await ask("settings");
   clockAheadMs = Date.now() - settings.nowMs;
 }
 
@@ -86,7 +89,7 @@ export function bodyOf(parameters) {
 
 export async function send(operation, body, { service = "DynamoDB_20120810", invocation } = {}) {
   const headers = { "x-amz-target": `${service}.${operation}`, ...invocation && { "amz-sdk-invocation-id": invocation } };
-  return ask(PATH, { method: "POST", body, headers: session() ? signedHeaders(headers, body) : headers });
+  return ask("api", { method: "POST", body, headers: session() ? signedHeaders(headers, body) : headers });
 }
 
 // For calls that may be repeated. Other changes go through write.js.

@@ -1,7 +1,8 @@
 // The pages about the cluster. Each turns a survey into elements.
+import { attentionList } from "./attention.js";
 import { badge, card, el, link, quiet, sparkline, table } from "./dom.js";
-import { NONE, brief, briefTime, bytes, count, duration, plural, visible } from "./format.js";
-import { regionPage, regionSummary, regionWarnings } from "./regions.js";
+import { NONE, briefKey, briefTime, bytes, count, duration, plural, visible } from "./format.js";
+import { regionPage, regionSummary } from "./regions.js";
 import { load } from "./survey.js";
 
 const OVERVIEW_ROWS = 5;
@@ -32,16 +33,19 @@ function freeSpace({ freeBytes, diskBytes, full }) {
 
 const warningsOf = (cluster) => [
   ...cluster.nodes.filter((node) => node.foreign).map((node) => `A node of another cluster answers at the address of node ${node.id}`),
-  ...cluster.warnings ?? cluster.nodes.flatMap((node) => node.warnings), ...regionWarnings(cluster)];
+  ...cluster.warnings ?? cluster.nodes.flatMap((node) => node.warnings)];
 
 function verdict(cluster) {
-  const { nodes, groups, moves, waitsFor } = cluster;
+  const { nodes, groups, moves, waitsFor, findings } = cluster;
+  if (cluster.outdated) return ["warn", "Not known", "The figures below are from the last answer"];
   const having = (tone) => groups.filter((group) => group.tone === tone).length;
   const silent = nodes.filter((node) => !node.answers).length;
   if (having("bad")) return ["bad", "Unavailable", `${plural(having("bad"), "group")} cannot take writes: see the runbook`];
   if (having("warn")) return ["warn", "Degraded", `A replica is missing or behind in ${plural(having("warn"), "group")}`];
   if (silent) return ["warn", "Degraded", `No answer from ${plural(silent, "node")}`];
-  if (warningsOf(cluster).length) return ["warn", "Needs attention", `${plural(warningsOf(cluster).length, "warning")} below`];
+  const troubles = warningsOf(cluster).length + findings.filter(({ known }) => known).length;
+  if (troubles) return ["warn", "Needs attention", `${plural(troubles, "problem")} below`];
+  if (findings.length) return ["warn", "Not known", "The nodes work, but see below"];
   if (moves) return ["good", "Healthy", `${plural(moves, "replica")} to move`];
   return ["good", "Healthy", waitsFor || `${plural(nodes.length, "node")}, every group has a leader`];
 }
@@ -84,7 +88,7 @@ function heatMap(groups) {
 
 // The browser of items takes no key of several attributes from here.
 const keyLink = ({ table: name, index, key }) =>
-  link("items", { table: name, ...index && { index }, ...!key.L && { key: Object.values(key)[0] } }, brief(key));
+  link("items", { table: name, ...index && { index }, ...!key.L && { key: Object.values(key)[0] } }, briefKey(key));
 
 const keyTable = (keys, ...more) => table([
   ["Table", (row) => row.index ? `${row.table}/${row.index}` : row.table],
@@ -112,12 +116,13 @@ const splitList = (notes) => notes.length === 0 ? []
 
 export const overview = (cluster) => [
   tiles(cluster),
+  ...attentionList(cluster.findings),
   ...warningList(warningsOf(cluster)),
   card("Nodes", quiet(`Cluster ${cluster.id.slice(0, 8)}`), nodeTable(cluster)),
   ...regionSummary(cluster),
   card("Groups", quiet("Stronger colour, more requests"), heatMap(cluster.groups)),
   ...splitList(cluster.splitNotes ?? []),
-  card("Latency", quiet("Inside the nodes, in the last one or two minutes"), latencyTable(cluster.latencies)),
+  card("Latency", quiet("Inside the nodes, with refusals, in the last one or two minutes"), latencyTable(cluster.latencies)),
   el("div.halves",
     card("Hot keys", link("hot", {}, "Show all"), keyTable(cluster.keys.slice(0, OVERVIEW_ROWS))),
     card("Slow operations", link("slow", {}, "Show all"), slowTable(cluster.slow.slice(0, OVERVIEW_ROWS)))),
@@ -138,10 +143,13 @@ export function groups(cluster) {
 
 export const regions = regionPage;
 
-export const hot = ({ keys }) => card("Hot keys", quiet("Means of the last minutes, estimated from samples"),
-  keyTable(keys.slice(0, PAGE_ROWS), ["Group", (row) => row.group, "number"], loadColumn(keys)));
+// A refusal is quick, so these two pages would not show it otherwise.
+const refusalList = ({ findings }) => attentionList(findings.filter(({ kind }) => kind === "budget" || kind === "refusals"));
 
-export const slow = (cluster) => card("Slow operations", quiet("The latest that took a node 100 ms or more"),
+export const hot = (cluster) => [...refusalList(cluster), card("Hot keys", quiet("Means of the last minutes, estimated from samples"),
+  keyTable(cluster.keys.slice(0, PAGE_ROWS), ["Group", (row) => row.group, "number"], loadColumn(cluster.keys)))];
+
+export const slow = (cluster) => [...refusalList(cluster), card("Slow operations", quiet("The latest that took a node 100 ms or more"),
   slowTable(cluster.slow.slice(0, PAGE_ROWS),
     ["Outcome", (row) => badge(row.outcome === "OK" ? "good" : "warn", row.outcome.toLowerCase().replaceAll("_", " "))],
-    ["Node", (row) => row.node, "number"]));
+    ["Node", (row) => row.node, "number"]))];

@@ -58,7 +58,9 @@ export const facts = (rows) => el("dl", rows.filter(Boolean).map(([title, value,
 export function table(columns, rows, whenEmpty) {
   if (rows.length === 0) return empty(whenEmpty);
   const line = (tag, content) => el("tr", columns.map((column) => el(`${tag}.${column[2] ?? "text"}`, content(column))));
-  return el("div.scroll", el("table", el("thead", line("th", ([title]) => title)),
+  // The keyboard can scroll only an element that takes the focus.
+  const frame = { tabIndex: 0, role: "group", ariaLabel: `Table by ${columns[0][0]}` };
+  return el("div.scroll", frame, el("table", el("thead", line("th", ([title]) => title || el("span.unseen", "Actions"))),
     el("tbody", rows.map((row) => line("td", ([, cell]) => cell(row))))));
 }
 

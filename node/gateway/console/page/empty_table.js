@@ -3,45 +3,40 @@ import { call } from "./api.js";
 import { askByName } from "./dialog.js";
 import { el } from "./dom.js";
 import { plural } from "./format.js";
+import { itemsAtStake } from "./losses.js";
 import { keysOf } from "./schema.js";
+import { reader } from "./search.js";
+import { eachItem, eachPage } from "./walk.js";
 import { sameTable } from "./write.js";
 
-const PAGE_ITEMS = 100;
-const AT_ONCE = 6; // A browser opens no more connections to one host.
+const PAGE_ITEMS = 96;
 
-// Yields the keys in small groups. Before each page it checks that the table is still the one to empty.
-async function* groupsOfKeys(described) {
-  const names = Object.fromEntries(keysOf(described).map((key) => [`#${key.role}`, key.name]));
-  const scan = { TableName: described.TableName, ConsistentRead: true, Limit: PAGE_ITEMS,
-    ProjectionExpression: Object.keys(names).join(), ExpressionAttributeNames: names };
-  do {
-    const { Items: keys, LastEvaluatedKey } = await call("Scan", scan);
-    const now = await sameTable(described)();
-    if (now.DeletionProtectionEnabled) throw new Error("The table has deletion protection. Turn it off first.");
-    while (keys.length > 0) yield keys.splice(0, AT_ONCE);
-    scan.ExclusiveStartKey = LastEvaluatedKey;
-  } while (scan.ExclusiveStartKey);
-}
+// A check for the deletion of all items.
+/** @param {object} described @returns {() => Promise<void>} */
+export const unprotected = (described) => async () => {
+  if ((await sameTable(described)()).DeletionProtectionEnabled) throw new Error("The table has deletion protection. Turn it off first.");
+};
 
 // Stops once `progress` has left the page. A deletion may be repeated, so it needs no invocation id.
 async function deleteItems(described, progress) {
   const { TableName } = described;
+  const names = Object.fromEntries(keysOf(described).map((key) => [`#${key.role}`, key.name]));
+  const onlyKeys = { ConsistentRead: true, ProjectionExpression: Object.keys(names).join(), ExpressionAttributeNames: names };
+  const goesOn = () => progress.isConnected;
   let deleted = 0;
-  for await (const keys of groupsOfKeys(described)) {
-    if (!progress.isConnected) throw new Error(`Stopped after deleting ${plural(deleted, "item")}. ${TableName} is not empty.`);
-    const results = await Promise.allSettled(keys.map((Key) => call("DeleteItem", { TableName, Key })));
-    const failed = results.filter((result) => result.status === "rejected");
-    deleted += keys.length - failed.length;
-    progress.textContent = `Deleted ${plural(deleted, "item")} so far.`;
-    if (failed.length > 0) throw failed[0].reason;
-  }
+  const { found, complete } = await eachPage(reader(described, {}, onlyKeys), goesOn,
+    (keys) => eachItem(keys, goesOn, unprotected(described), async (Key) => {
+      await call("DeleteItem", { TableName, Key });
+      progress.textContent = `Deleted ${plural(++deleted, "item")} so far.`;
+    }), PAGE_ITEMS);
+  if (!complete || deleted < found) throw new Error(`Stopped after deleting ${plural(deleted, "item")}. ${TableName} is not empty.`);
   return deleted;
 }
 
 export function confirmEmptying({ visit, described, load }) {
   const progress = el("strong", { role: "status" });
-  const warning = [`This deletes every item${described.Replicas?.length ? ", in all regions" : ""}. A stream gets a record for each. ` +
-    "Items that are written meanwhile may stay. Cancel stops it. ", progress];
+  const warning = [itemsAtStake(described), ` This deletes every item${described.Replicas?.length ? ", in all regions" : ""}, ` +
+    "and has no undo. A stream gets a record for each. Items that are written meanwhile may stay. Cancel stops it. ", progress];
   askByName(visit, { verb: "Empty", kind: "table", name: described.TableName, warning }, async () => {
     const deleted = await deleteItems(described, progress);
     await visit.attempt(load);

@@ -19,6 +19,18 @@ export function textField(title, value = "", more = {}) {
   return labelled("label.wide", title, input, () => unescaped(input.value));
 }
 
+const ODD_NAMES = [[/^\s|\s$/, "The blanks around this name are part of it."], [/^(["']).*\1$/, "The quotes are part of the name."],
+  [/:[SNB]$/, "The colon and the letter are part of the name, not its type."], [/,/, "This is one name, with a comma in it."],
+  [/\.|\[\d+\]/, "This is the name of a top-level attribute, not a path."]];
+
+// For the name of an attribute. It warns of a name that is probably meant otherwise.
+/** @param {string} title @param {string | undefined} value @param {object} more @returns {HTMLElement} */
+export function nameField(title, value, more) {
+  const [field, note] = [textField(title, value, more), el("span.notes", { role: "status" })];
+  listen(field.input, { input: () => note.textContent = ODD_NAMES.find(([pattern]) => pattern.test(field.read()))?.[1] ?? "" });
+  return el("div.named", { input: field.input, read: field.read }, field, note);
+}
+
 // For settings, which are small whole numbers. It reads as undefined while it is empty.
 export function countField(title, value, more = {}) {
   const input = el("input", { type: "number", min: 1, max: Number.MAX_SAFE_INTEGER, value: value > 0 ? value : "" }, more);

@@ -41,7 +41,11 @@ export function plain(value, indent = "") {
 export const typed = (item) => JSON.stringify(item, null, 2).split("\n").map(visible).join("\n");
 
 const BRIEF_CHARACTERS = 120;
-export function brief(value) {
-  const text = value.S ? visible(value.S) : plain(value).replace(/\n */g, " ");
-  return text.length > BRIEF_CHARACTERS ? `${text.slice(0, BRIEF_CHARACTERS)}…` : text;
-}
+// Without quotes, such a string could be taken for another value.
+const AMBIGUOUS = /^([+-]?[\d.]+([eE][+-]?\d+)?|true|false|null|–)$|^[\s"[{]|^<<|^b64"|\\|\s$/;
+const shortened = (text) => text.length > BRIEF_CHARACTERS ? `${text.slice(0, BRIEF_CHARACTERS)}…` : text;
+
+export const brief = (value) =>
+  shortened(value.S && !AMBIGUOUS.test(value.S) && visible(value.S) === value.S ? value.S : plain(value).replace(/\n */g, " "));
+// All values of a key have one type, so its strings need no quotes.
+export const briefKey = (value) => value.S ? shortened(visible(value.S)) : brief(value);

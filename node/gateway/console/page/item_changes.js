@@ -28,10 +28,10 @@ export const changedNames = (before, after) => [...new Set([...Object.keys(befor
   .filter((name) => !same(attribute(before, name), attribute(after, name)));
 
 const byName = (names, valueOf) => Object.fromEntries(names.map((name) => [name, valueOf(name)]));
-const keyOf = ({ TableName, keyNames }, item) => ({ TableName, Key: byName(keyNames, (name) => item[name]) });
+export const keyOf = ({ TableName, keyNames }, item) => ({ TableName, Key: byName(keyNames, (name) => item[name]) });
 const expected = (place, item, names) => byName([place.keyNames[0], ...names],
   (name) => attribute(item, name) ? { Value: item[name] } : { Exists: false });
-const conditionFailed = (error) => error.type === "ConditionalCheckFailedException";
+export const conditionFailed = (error) => error.type === "ConditionalCheckFailedException";
 
 // The whole item that has the key of `part`, or undefined.
 export const readItem = async (place, part, ConsistentRead = true) =>
@@ -46,11 +46,15 @@ const conflictOf = (place, item) => async (error) => {
   throw conditionFailed(error) ? new Conflict(await readItem(place, item)) : error;
 };
 
-export async function addItem(place, Item) {
+/** @param {object} place @param {object} Item @param {() => unknown} [check] @returns {Promise<boolean>} False: the key exists. */
+export function putNew(place, Item, check) {
   const Expected = byName([place.keyNames[0]], () => ({ Exists: false }));
-  await write("PutItem", { TableName: place.TableName, Item, Expected }, sameTable(place)).catch((error) => {
-    throw conditionFailed(error) ? new Error("An item with this key exists already. It was left as it is.") : error;
-  });
+  return write("PutItem", { TableName: place.TableName, Item, Expected }, check)
+    .then(() => true, (error) => conditionFailed(error) ? false : Promise.reject(error));
+}
+
+export async function addItem(place, item) {
+  if (!await putNew(place, item, sameTable(place))) throw new Error("An item with this key exists already. It was left as it is.");
 }
 
 // With `besideOthers`, changes of other attributes are no conflict. They stay in any case.

@@ -1,15 +1,27 @@
-// The dialog that shows, adds, edits and deletes one item. `table` is { TableName, keyNames, changed }, and the last is
-// called after each change.
+// The dialog that shows, adds, edits and deletes one item. `table` is { TableName, TableId, keyNames, ttl, changed }, and
+// the last is called after each change.
+import { nowMs } from "./api.js";
 import { ask, openDialog } from "./dialog.js";
 import { button, el, facts, listen, quiet } from "./dom.js";
 import { check } from "./fields.js";
-import { brief, plain, typed, visible } from "./format.js";
+import { brief, briefKey, plain, typed, visible } from "./format.js";
 import { Conflict, addItem, attribute, changedNames, deleteItem, editItem, readItem } from "./item_changes.js";
-import { parseItem } from "./parse.js";
+import { looksTyped, parseItem } from "./parse.js";
+import { keepChange } from "./undo.js";
 
 const CHANGES_SHOWN = 8;
 const NOTATION = 'JSON, with sets as <<1, 2>> and binary values as b64"AP8=". Numbers keep every digit. Ctrl+Enter saves.';
 const NEW_KEY = "The key has changed, so this adds a second item. The original stays until you delete it.";
+
+const FIVE_YEARS_S = 5 * 365 * 86400;
+const YEAR_5000_S = 1e11;
+
+/** @param {string} name @param {object} value @returns {string | false} */
+function noteOfExpiry(name, value) {
+  const [seconds, nowS] = [Number(value.N), nowMs() / 1000];
+  if (seconds > nowS - FIVE_YEARS_S && seconds <= nowS) return `${visible(name)} is in the past, so the item expires at once.`;
+  return !(seconds > nowS && seconds < YEAR_5000_S) && `${visible(name)} is no time in seconds since 1970, so the item never expires.`;
+}
 
 // The item as text, in either notation.
 function itemText() {
@@ -33,15 +45,17 @@ function itemText() {
   const convert = () => {
     withTypes.input.checked = shownWithTypes; // A text with an error keeps its notation.
     const item = readOrPoint();
+    // No key is a map, so such a text was pasted as DynamoDB JSON.
+    const pasted = !shownWithTypes && Object.values(item).every((value) => value.M && looksTyped(value)) && parseItem(area.value, true);
     withTypes.input.checked = shownWithTypes = !shownWithTypes;
-    show(item);
+    show(pasted || item);
   };
   return { area, withTypes, read, readOrPoint, show, convert };
 }
 
 class Editor {
   text = itemText();
-  hint = quiet(NOTATION);
+  hint = Object.assign(quiet(NOTATION), { role: "status" });
   saveButton = el("button.primary");
 
   // `original` is the item as it was read; a new item has none.
@@ -61,7 +75,7 @@ class Editor {
     form.className = "wide";
     listen(form, { submit: () => this.attempt(() => this.save()) });
     listen(area, { input: () => this.relabel() });
-    listen(withTypes.input, { change: () => run(convert) });
+    listen(withTypes.input, { change: () => run(convert).then(() => this.relabel()) });
     problem.textContent = warning ?? "";
     form.append(el("div.heading", el("h2", title), withTypes), el("div.fields", area, this.hint), problem,
       el("footer", el("span", this.original && button("Delete", () => this.confirmDeletion(), ".bad")),
@@ -82,11 +96,22 @@ class Editor {
     return Boolean(this.original && this.changes()?.some((name) => this.table.keyNames.includes(name)));
   }
 
+  // Says which change probably means something else than its author thinks.
+  /** @returns {string | undefined} */
+  surprise() {
+    if (!this.changes({})) return undefined;
+    const item = this.text.read();
+    return this.changes({}).filter((name) => attribute(item, name)).map((name) => !this.text.withTypes.read() && looksTyped(item[name])
+      ? `${visible(name)} looks like DynamoDB JSON, but would be stored as a map. Write the plain value, or tick DynamoDB JSON.`
+      : name === this.table.ttl && noteOfExpiry(name, item[name])).find(Boolean);
+  }
+
   relabel() {
     const newKey = this.hasNewKey();
     this.saveButton.textContent = !this.original ? "Add" : newKey ? "Save as new item" : "Save";
-    this.hint.textContent = newKey ? NEW_KEY : NOTATION;
-    this.hint.classList.toggle("warn", newKey);
+    const warning = [newKey && NEW_KEY, this.surprise()].filter(Boolean).join(" ");
+    if (this.hint.textContent !== (warning || NOTATION)) this.hint.textContent = warning || NOTATION;
+    this.hint.classList.toggle("warn", Boolean(warning));
   }
 
   attempt(action) {
@@ -110,11 +135,17 @@ class Editor {
     }
     if (this.changes().length === 0) return this.finish("There was nothing to save.");
     await editItem(this.table, this.original, item, besideOthers);
+    keepChange({ place: this.table, text: `Edited ${this.keyInWords()}.`, before: this.original, after: item });
     return this.finish("Saved the item.");
   }
 
+  /** @returns {string} */
+  keyInWords() {
+    return this.table.keyNames.map((name) => briefKey(this.original[name])).join(", ");
+  }
+
   confirmDeletion() {
-    const key = facts(this.table.keyNames.map((name) => [visible(name), brief(this.original[name])]));
+    const key = facts(this.table.keyNames.map((name) => [visible(name), briefKey(this.original[name])]));
     ask(this.visit, { title: "Delete this item?", action: "Delete item", danger: true }, [key], async () => {
       this.attempt(() => this.delete());
     });
@@ -123,6 +154,7 @@ class Editor {
   async delete() {
     const deleted = await deleteItem(this.table, this.original);
     const unseen = changedNames(this.original, deleted);
+    keepChange({ place: this.table, text: `Deleted ${this.keyInWords()}.`, deleted: [deleted] });
     this.finish("Deleted the item.");
     if (unseen.length === 0) return;
     newItem(this.visit, this.table, deleted, `Somebody added ${unseen.map(visible).join(", ")} at the very moment of the deletion. ` +

@@ -1,5 +1,5 @@
 // Signs in, and shows the page that the address names: #PAGE?PARAMETERS.
-import { connect, mustSignIn, session, signIn, signOut } from "./api.js";
+import { PLACE, connect, mustSignIn, session, signIn, signOut } from "./api.js";
 import { backups } from "./backups.js";
 import * as clusterPages from "./cluster.js";
 import { hasUnsavedText } from "./dialog.js";
@@ -10,6 +10,7 @@ import { partiql } from "./partiql.js";
 import { settings } from "./settings.js";
 import { survey } from "./survey.js";
 import { tables } from "./tables.js";
+import { forgetChanges } from "./undo.js";
 
 const REFRESH_MS = 2000;
 const NOTICE_MS = 6000;
@@ -39,6 +40,7 @@ function go(page, parameters) {
 
 function leave(why) {
   signOut();
+  forgetChanges();
   show();
   complain(why);
 }
@@ -59,11 +61,13 @@ function beginVisit() {
   return { current, fail, attempt, go, tell, complain };
 }
 
-async function watch(render, visit) {
+// `shown` is the last survey.
+async function watch(render, visit, shown) {
   if (!visit.current()) return;
   try {
     const cluster = !document.hidden && await survey();
     if (cluster && visit.current()) {
+      shown = cluster;
       complain("");
       update(view, el("div", render(cluster)));
     }
@@ -72,9 +76,20 @@ async function watch(render, visit) {
       if (!location.hash) return location.replace("#tables");
       return view.replaceChildren(empty("This access key may not view the cluster. It needs the right --cluster view."));
     }
+    if (shown && visit.current()) update(view, el("div", render({ ...shown, outdated: true })));
     visit.fail(error);
   }
-  setTimeout(watch, REFRESH_MS, render, visit);
+  setTimeout(watch, REFRESH_MS, render, visit, shown);
+}
+
+/** @param {string} page @param {string | undefined} table @returns {void} */
+function nameThePage(page, table) {
+  const section = table ? "#tables" : `#${page}`;
+  const tabs = [...byId("pages").children];
+  for (const tab of tabs) tab.ariaCurrent = tab.hash === section ? "page" : null;
+  const name = mustSignIn() ? "Sign in" : table ?? tabs.find((tab) => tab.hash === section)?.text ?? "Tables";
+  document.title = `${name} · ${PLACE} · Fastpath`;
+  Object.assign(byId("heading"), { textContent: name, hidden: mustSignIn() || Boolean(table) }); // A table's page has its own.
 }
 
 function show() {
@@ -82,14 +97,14 @@ function show() {
   const [asked, query] = location.hash.slice(1).split("?");
   const page = DATA_PAGES.has(asked) || asked in clusterPages ? asked : "overview";
   const parameters = Object.fromEntries(new URLSearchParams(query));
-  const section = parameters.table ? "#tables" : `#${page}`;
-  for (const tab of byId("pages").children) tab.ariaCurrent = tab.hash === section ? "page" : null;
+  nameThePage(page, parameters.table);
   form.hidden = !mustSignIn();
   view.hidden = byId("pages").hidden = mustSignIn();
   byId("account").hidden = !session();
   byId("key-id").textContent = session()?.id;
   for (const dialog of document.querySelectorAll("dialog")) dialog.remove();
-  const refocus = page === shownPage ? markFocus(view) : () => {};
+  const enter = () => document.activeElement === document.body && view.focus({ preventScroll: true });
+  const refocus = page === shownPage ? markFocus(view) : enter;
   shownPage = page;
   shownAddress = location.href;
   tell("");
@@ -138,11 +153,12 @@ addEventListener("keydown", (event) => {
   if (submits && !event.repeat) event.target.form.requestSubmit();
 }, true);
 listen(byId("sign-out"), { click: () => leave("") });
+byId("place").textContent = PLACE;
 byId("unencrypted").hidden = isSecureContext;
 // A page cannot refuse Back or Forward, so it returns to its address.
 addEventListener("hashchange", () => {
   if (!hasUnsavedText()) return show();
   if (location.href !== shownAddress) history.pushState(null, "", shownAddress);
-  return tell("The item has unsaved changes. Save it, or discard them with Close.");
+  return tell("The dialog has unsaved changes or is at work. Finish or close it first.");
 });
 connect().then(show, (error) => complain(error.message));

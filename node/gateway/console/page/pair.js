@@ -1,65 +1,88 @@
-// The page that shows whether a table's items follow PostgreSQL. It judges the records again every second, so a state that
-// cannot be refreshed stops being healthy.
-import { call, nowMs } from "./api.js";
-import { badge, card, el, empty, facts, quiet, table, update } from "./dom.js";
+// The page of the pairs with PostgreSQL: each mapping, each table that is written behind, and each table in SQL. With a
+// table, it shows only that one. A state that cannot be refreshed stops being shown.
+import { nowMs } from "./api.js";
+import { findingsBadge, readAttention, sentenceOf, unknownAttention } from "./attention.js";
+import { badge, card, el, empty, facts, link, quiet, table, update } from "./dom.js";
 import { NONE, count, duration, utc, visible } from "./format.js";
-import { pairsOf, readRecords } from "./pair_state.js";
 import { tablePage } from "./table_page.js";
 
 const REFRESH_MS = 3000;
 const JUDGE_MS = 1000;
-const TONES = new Map([["live", "good"], ["led by Fastpath", "plain"], ["copying", "warn"]]);
-const NOT_PAIRED = "No pair with PostgreSQL has copied rows into this table.";
-const NOT_SHOWN = "Rows that wait for write-behind are not shown here: see fastpath-pair owed.";
+const ANSWER_AGE_LIMIT_MS = 20000;
+const FAR_BEHIND_MS = 30000;
+const TONES = new Map([["live", "good"], ["led by Fastpath", "plain"], ["copying", "warn"], ["new", "warn"], ["catching_up", "warn"]]);
 
+const TABLE = ["Table", ({ table: name }) => name ? link("items", { table: name }, name) : NONE];
+const LAG = ["Lag", ({ lagMs }) => duration(lagMs), "number"];
+
+const stateBadge = ({ state, lagMs }) => !state ? badge("warn", "not known")
+  : lagMs >= FAR_BEHIND_MS ? badge("bad", "behind") : badge(TONES.get(state) ?? "bad", state.replace("_", " "));
 const progressOf = ({ state, rows, expected }) => state !== "copying" && state !== "repairing" ? NONE
   : `${count(rows)}${expected > rows ? ` of about ${count(expected)}` : ""} rows`;
 
-const columns = ({ doubt }) => [
-  ["Mapping", (row) => visible(row.name)],
-  ["State", ({ state }) => doubt && state === "live" ? badge("warn", "was live") : badge(TONES.get(state) ?? "bad", state)],
+const mappingColumns = ({ doubt }) => [
+  ["Mapping", (row) => visible(row.name)], TABLE,
+  ["State", (row) => doubt && row.state === "live" ? badge("warn", "was live") : stateBadge(row)],
   ["Mode", ({ mode, movingTo }) => [mode || NONE, movingTo && ` → ${movingTo}`]], ["Copied", progressOf],
-  ["Verified (UTC)", ({ verified }) => verified ? utc(verified) : "not yet"],
-  ["Lag", (row) => row.lagMs === undefined ? NONE : duration(row.lagMs), "number"],
+  ["Verified (UTC)", ({ verified }) => verified ? utc(verified) : "not yet"], LAG,
   ["Differences", (row) => count(row.differences), "number"], ["Set aside", (row) => count(row.aside), "number"],
 ];
 
-function verdictOf({ daemon, troubles, mappings }) {
-  if (daemon.doubt) return badge("bad", daemon.silent ? "not known" : "not following");
-  if (troubles.length > 0) return badge("bad", "needs attention");
-  if (mappings.some(({ state }) => state === "copying")) return badge("warn", "copying");
-  // The health of such a table depends on write-behind, which has no record here.
-  return mappings.some(({ state }) => state === "led by Fastpath") ? badge("plain", "led by Fastpath") : badge("good", "healthy");
-}
+const OWED_COLUMNS = [
+  ["Written behind", TABLE[1]],
+  ["State", (row) => stateBadge({ ...row, state: row.full ? "full" : row.failing ? "failing" : "live" })], LAG,
+  ["Waiting rows", (row) => count(row.waiting), "number"], ["Refused by PostgreSQL", (row) => count(row.aside), "number"],
+];
 
-const pairCard = (pair) => card(`Pair ${visible(pair.name)}`, verdictOf(pair),
-  el("div.problem", pair.troubles.map((text) => el("p", visible(text)))),
+const SQL_COLUMNS = [TABLE, ["State", stateBadge], LAG, ["Reason", (row) => visible(row.reason) || NONE, "prose"]];
+
+const pairCard = (pair) => card(`Pair ${visible(pair.name)}`, pair.doubt && badge("bad", "not following"),
   facts([
-    ["Active daemon", visible(pair.daemon.holder) || "none"],
-    ["Last report", pair.daemon.reportedAt ? `${utc(pair.daemon.reportedAt)} UTC` : "none"],
-    pair.readOnly && pair.readOnly !== "off" && ["Read-only mode", badge("warn", pair.readOnly)],
+    ["Active daemon", visible(pair.holder) || "none"], ["Last report", pair.reportedAt ? `${utc(pair.reportedAt)} UTC` : "none"],
+    pair.readOnly && ["Read-only mode", badge("warn", pair.readOnly)],
     ...pair.errors.map(({ at, mapping, text }) =>
       [`Last error${mapping && ` of ${visible(mapping)}`}`, `${utc(at)} UTC: ${visible(text)}`]),
   ]),
-  table(columns(pair.daemon), pair.mappings), el("footer", quiet(NOT_SHOWN)));
+  table(mappingColumns(pair), pair.mappings, "It has no mappings."), pair.owed.length > 0 && table(OWED_COLUMNS, pair.owed));
 
-function pairCards({ error, records, described }) {
-  if (error) {
-    return card("Pair", badge("warn", "not known"), el("div.problem", el("p", error.message),
-      error.denied && el("p", "The state of a pair needs the right --read fastpath_pair.")));
-  }
-  const pairs = pairsOf(records, described, nowMs());
-  return pairs.length > 0 ? pairs.map(pairCard) : card("Pair", null, empty(NOT_PAIRED));
+/** @param {import("./attention.js").Attention} attention @param {string} name @returns {import("./attention.js").Attention} */
+function partOf({ findings, pairs, sql }, name) {
+  const ours = (rows) => rows.filter((row) => row.table === name);
+  const shown = pairs.map((pair) => ({ ...pair, mappings: ours(pair.mappings), owed: ours(pair.owed) }))
+    .filter((pair) => pair.mappings.length > 0);
+  const concerns = ({ tables, known, subject }) =>
+    tables.includes(name) || tables.length === 0 && (!known || shown.some((pair) => subject === `pair ${pair.name}`));
+  const ownErrors = ({ errors, mappings }) =>
+    errors.filter(({ mapping }) => ["", `write_behind:${name}`, ...mappings.map((each) => each.name)].includes(mapping));
+  return { findings: findings.filter(concerns), pairs: shown.map((pair) => ({ ...pair, errors: ownErrors(pair) })), sql: ours(sql) };
 }
 
-export async function pair({ table: TableName }, visit) {
-  const { Table: described } = await call("DescribeTable", { TableName });
+/** @param {import("./attention.js").Attention} attention @param {string | undefined} name @returns {Element[]} */
+function pairCards(attention, name) {
+  const { findings: all, pairs, sql } = name ? partOf(attention, name) : attention;
+  const findings = all.filter(({ kind }) => kind === "pair" || attention.error);
+  if (findings.length + pairs.length + sql.length === 0) {
+    return [card("State", null, empty(`No pair with PostgreSQL uses this ${name ? "table" : "cluster"}.`))];
+  }
+  return [
+    card("State", findingsBadge(findings) ?? badge("good", "healthy"),
+      el("div.problem", findings.map((each) => el("p", sentenceOf(each))))),
+    ...pairs.map(pairCard),
+    ...sql.length > 0 ? [card("Tables in SQL", quiet("Copies of Fastpath's tables in PostgreSQL"), table(SQL_COLUMNS, sql))] : [],
+  ];
+}
+
+export async function pair({ table: name }, visit) {
   const content = el("div.stack");
   let known;
-  const judge = () => update(content, el("div", pairCards(known)));
+  const judge = () => {
+    const ageMs = nowMs() - known.askedMs;
+    const attention = ageMs > ANSWER_AGE_LIMIT_MS ? unknownAttention(new Error(`the last answer is ${duration(ageMs)} old`)) : known;
+    update(content, el("div", pairCards(attention, name)));
+  };
   const refresh = async () => {
-    known = await readRecords().then((records) => ({ records, described }), (error) => ({ error }));
-    if (known.error?.badKey) visit.fail(known.error);
+    const askedMs = nowMs();
+    known = { ...await readAttention(), askedMs };
     judge();
   };
   const repeat = (work, ms) => setTimeout(async () => {
@@ -68,7 +91,7 @@ export async function pair({ table: TableName }, visit) {
     repeat(work, ms);
   }, ms);
   await refresh();
-  repeat(() => document.hidden || refresh(), REFRESH_MS);
+  repeat(() => document.hidden || refresh().catch(visit.fail), REFRESH_MS);
   repeat(judge, JUDGE_MS);
-  return tablePage(TableName, "pair", content);
+  return name ? tablePage(name, "pair", content) : content;
 }

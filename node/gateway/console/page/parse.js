@@ -118,6 +118,16 @@ function described(json, name) {
 
 const describedMap = (map) => Object.fromEntries(Object.entries(map).map(([name, json]) => [name, described(json, name)]));
 
+// Whether a value of the plain notation has a part that reads like DynamoDB JSON, such as {"N": "5"}.
+/** @param {object} value @returns {boolean} */
+export function looksTyped(value) {
+  try {
+    return Boolean(described(value, ""));
+  } catch {
+    return Object.values(value.M ?? value.L ?? []).some(looksTyped);
+  }
+}
+
 export function parseItem(text, withTypes) {
   const { M: item } = parseValue(text);
   if (!item) throw new Error("An item begins with { and ends with }.");

@@ -5,7 +5,7 @@ import { button, card, el, empty, listen, quiet } from "./dom.js";
 import { row } from "./fields.js";
 import { plain } from "./format.js";
 import { grid, itemPages } from "./item_pages.js";
-import { parseValue } from "./parse.js";
+import { looksTyped, parseValue } from "./parse.js";
 import { tablePage } from "./table_page.js";
 import { write } from "./write.js";
 
@@ -18,6 +18,15 @@ function parametersOf(text) {
   const { L: list } = parseValue(text);
   if (!list) throw new Error('The parameters are a list, such as ["ada", 12].');
   return list.length > 0 ? list : undefined;
+}
+
+/** @param {string} text @returns {string} */
+function noteOfParameters(text) {
+  try {
+    return parametersOf(text)?.some(looksTyped) ? 'A parameter such as {"N": "5"} is a map here. Write the plain value: 5.' : "";
+  } catch {
+    return ""; // Run reports it.
+  }
 }
 
 // A result may be a part of an item, so it cannot be edited.
@@ -41,20 +50,22 @@ async function written(visit, request) {
 }
 
 export async function partiql({ table }, visit) {
-  const draft = JSON.parse(sessionStorage.getItem("statement"));
-  const kept = draft?.table === table ? draft : null;
+  const draft = `statement ${table ?? ""}`;
+  const kept = JSON.parse(sessionStorage.getItem(draft));
   const statement = el("textarea", {
     ariaLabel: "Statement", rows: 5, required: true, spellcheck: false, placeholder: 'SELECT * FROM "orders" WHERE customer = ?',
     value: kept?.statement ?? (table ? `SELECT * FROM "${table.replaceAll('"', '""')}"` : ""),
   });
   const parameters = el("input", { value: kept?.parameters ?? "", placeholder: '["ada", 12]', autocomplete: "off", spellcheck: false });
-  const [problem, results] = [problemBox(), el("div")];
-  const form = el("form.fields", statement, row(el("label.wide", "Parameters, one for each ?", parameters), el("button.primary", "Run")));
+  const [problem, results, note] = [problemBox(), el("div"), el("span.notes", { role: "status" })];
+  const form = el("form.fields", statement, row(el("label.wide", "Parameters, one for each ?", parameters), el("button.primary", "Run")),
+    note);
   const run = oneAtATime(visit, form, problem);
   let lastWrite;
   const execute = async (request) => {
     const reads = isSelect(request.Statement);
     lastWrite = null;
+    results.firstChild?.stop?.();
     results.replaceChildren();
     results.append(await (reads ? selected : written)(visit, request));
     if (!reads) lastWrite = JSON.stringify(request);
@@ -66,8 +77,11 @@ export async function partiql({ table }, visit) {
       run(() => execute(request));
     });
   });
-  const input = () =>
-    sessionStorage.setItem("statement", JSON.stringify({ table, statement: statement.value, parameters: parameters.value }));
+  const input = () => {
+    sessionStorage.setItem(draft, JSON.stringify({ statement: statement.value, parameters: parameters.value }));
+    note.textContent = noteOfParameters(parameters.value);
+  };
+  note.textContent = noteOfParameters(parameters.value);
   listen(form, { submit, input });
   const content = card("PartiQL", quiet("SELECT, INSERT, UPDATE or DELETE. Ctrl+Enter runs it."), form, problem, results);
   return table ? tablePage(table, "partiql", content) : content;

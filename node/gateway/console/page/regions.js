@@ -1,12 +1,8 @@
 // The global tables, with the link from each of their other regions into this one.
 import { badge, card, el, link, quiet, table } from "./dom.js";
-import { NONE, count, duration, visible } from "./format.js";
+import { NONE, count, duration, utc, visible } from "./format.js";
 
 const OVERVIEW_ROWS = 8;
-
-export const regionWarnings = ({ regions }) => regions.answered
-  ? regions.links.filter((row) => row.problem).map((row) => `Table ${row.table}, region ${row.region}: ${row.problem}`)
-  : regions.globalTables ? ["The state of the global tables' regions is not known"] : [];
 
 function stateOf({ state, link: linkState, problem }) {
   const word = (state === "ACTIVE" ? linkState : state === "UNKNOWN" ? "no answer" : state).toLowerCase();
@@ -22,7 +18,7 @@ const COLUMNS = [
 
 const COMPARISON_COLUMNS = [
   COLUMNS[0], ["Comparison", ({ state }) => badge({ equal: "good", differs: "bad" }[state] ?? "warn", state)],
-  ["Last found equal", ({ equalAt }) => equalAt ? new Date(equalAt * 1000).toLocaleString() : NONE],
+  ["Last found equal (UTC)", ({ equalAt }) => equalAt ? utc(equalAt) : NONE],
   ["Keys that kept changing", (row) => count(row.unsettled), "number"],
   ["Under way", ({ percent }) => percent === undefined ? NONE : `${percent} %`, "number"],
   ["Problem", (row) => visible(row.problem) || NONE, "prose"],

@@ -1,6 +1,6 @@
 // The keys and indexes of a table: reads them from its description, and has the fields that define new ones.
 import { el } from "./dom.js";
-import { choice, fieldList, row, showWhile, textField } from "./fields.js";
+import { choice, fieldList, nameField, row, showWhile, textField } from "./fields.js";
 import { visible } from "./format.js";
 
 export const TYPE_NAMES = { S: "string", N: "number", B: "binary" };
@@ -20,7 +20,7 @@ export function keysOf(described, index) {
 
 // It reads as a list of one key, or of none while it is empty.
 export function keyField(title, KeyType, required) {
-  const name = textField(title, "", { required, placeholder: required ? "" : "none" });
+  const name = nameField(title, "", { required, placeholder: required ? "" : "none" });
   const type = choice("Type", Object.entries(TYPE_NAMES));
   type.input.ariaLabel = `${title}'s type`;
   const read = () => name.read() ? [{ AttributeName: name.read(), AttributeType: type.read(), KeyType }] : [];
@@ -44,7 +44,7 @@ export function indexField(tableKey) {
   const kind = choice("Kind", [["", "global"], ["local", "local"]]);
   const [partition, sort] = [keyField("Index partition key", "HASH", true), keyField("Index sort key", "RANGE", false)];
   const projection = choice("Projection", Object.entries(PROJECTIONS));
-  const included = fieldList("attribute", (value) => textField("Attribute", value, { required: true }), [""]);
+  const included = fieldList("attribute", (value) => nameField("Attribute", value, { required: true }), [""]);
   const read = () => {
     const keys = [...(kind.read() ? tableKey : partition).read(), ...sort.read()];
     const Projection = { ProjectionType: projection.read(), NonKeyAttributes: included.hidden ? undefined : included.read() };

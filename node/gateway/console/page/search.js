@@ -1,60 +1,37 @@
-// Turns a search, as the page's address has it, into a Scan or a Query. Names and values go only into placeholders.
+// Turns a search, as the page's address has it, into a Scan or a Query.
 import { call } from "./api.js";
+import { Placeholders, TESTS, filtersOf, hasValue } from "./filters.js";
+import { visible } from "./format.js";
+import { keysOf } from "./schema.js";
 
-const compare = (sign) => (name, value) => `${name} ${sign} ${value()}`;
-// Each test has its title, and a function that makes its expression.
-export const TESTS = new Map([
-  ["EQ", ["=", compare("=")]], ["NE", ["≠", compare("<>")]],
-  ["LT", ["<", compare("<")]], ["LE", ["≤", compare("<=")]], ["GT", [">", compare(">")]], ["GE", ["≥", compare(">=")]],
-  ["BETWEEN", ["between", (name, value, end) => `${name} BETWEEN ${value()} AND ${end()}`]],
-  ["BEGINS_WITH", ["begins with", (name, value) => `begins_with(${name}, ${value()})`]],
-  ["CONTAINS", ["contains", (name, value) => `contains(${name}, ${value()})`]],
-  ["NOT_CONTAINS", ["does not contain", (name, value) => `NOT contains(${name}, ${value()})`]],
-  ["EXISTS", ["exists", (name) => `attribute_exists(${name})`]],
-  ["MISSING", ["is missing", (name) => `attribute_not_exists(${name})`]],
-]);
+/** @typedef {(start: any, limit?: number) => Promise<{ items: object[], found?: number, examined?: number, next: any }>} Reader */
 
-// Each filter is { name, is, type, value, end }.
-export function filtersOf(search) {
-  try {
-    return JSON.parse(search.filters ?? "[]").map(({ name, is, type, value, end = "" }) =>
-      ({ name: String(name), is, type, value: String(value), end: String(end) }));
-  } catch {
-    throw new Error("The filters in this page's address are damaged.");
-  }
-}
-
-function typedValue(type, text) {
-  if (type === "NULL") return { NULL: true };
-  if (type !== "BOOL") return { [type]: type === "S" ? text : text.trim() };
-  if (text !== "true" && text !== "false") throw new Error("A boolean is true or false.");
-  return { BOOL: text === "true" };
-}
-
-// Joins each list of tests with AND. Returns the expressions, and the placeholders that they share.
-function expressions(lists) {
-  const [names, values] = [[], []];
-  const joined = lists.map((tests) => tests.map(({ name, is, type, value, end }) => {
-    if (!TESTS.has(is)) throw new Error("The comparison in this page's address is not known.");
-    const placeholder = (text) => () => `:v${values.push(typedValue(type, text)) - 1}`;
-    return TESTS.get(is)[1](`#n${names.push(name) - 1}`, placeholder(value), placeholder(end));
-  }).join(" AND ") || undefined);
-  const numbered = (prefix, list) => list.length > 0 ? Object.fromEntries(list.map((each, i) => [prefix + i, each])) : undefined;
-  return [...joined, { ExpressionAttributeNames: numbered("#n", names), ExpressionAttributeValues: numbered(":v", values) }];
-}
-
-// Returns the function that itemPages needs.
-export const reader = (keys, search) => async (ExclusiveStartKey, Limit) => {
-  const given = keys.filter((key) => search[key.field]);
+/** @param {object} described @param {Record<string, string>} search @returns {import("./filters.js").Filter[]} */
+export function keyTestsOf(described, search) {
+  const given = keysOf(described, search.index).filter((key) => search[key.field]);
   if (given[0]?.role === "sort") throw new Error("A search by sort key needs a partition key, too. A filter works without one.");
   // The chosen comparison is for the last sort attribute that has a value.
-  const keyTests = given.map((key) => ({
+  return given.map((key) => ({
     ...key, value: search[key.field], end: search.end ?? "", is: key === given.at(-1) && key.role === "sort" ? search.is ?? "EQ" : "EQ",
   }));
-  const [KeyConditionExpression, FilterExpression, placeholders] = expressions([keyTests, filtersOf(search)]);
-  const source = { TableName: search.table, IndexName: search.index || undefined };
-  const common = { ...source, Limit, ExclusiveStartKey, FilterExpression, ...placeholders };
-  const answer = await (given.length === 0 ? call("Scan", common)
-    : call("Query", { ...common, KeyConditionExpression, ScanIndexForward: !search.reverse }));
-  return { items: answer.Items, examined: answer.ScannedCount, next: answer.LastEvaluatedKey };
+}
+
+// Empty if the search has no test.
+/** @param {object} described @param {Record<string, string>} search @returns {string} */
+export const searchInWords = (described, search) => [...keyTestsOf(described, search), ...filtersOf(search)]
+  .map(({ name, is, type, value, end }) => visible([name, TESTS.get(is)?.[0], hasValue(is) && (type === "NULL" ? "null" : value || '""'),
+    is === "BETWEEN" && `and ${end}`].filter(Boolean).join(" "))).join(", and ");
+
+// `more` has further parameters of the calls.
+/** @param {object} described @param {Record<string, string>} search @param {object} more @returns {Reader} */
+export const reader = (described, search, more = {}) => async (ExclusiveStartKey, Limit) => {
+  const placeholders = new Placeholders();
+  const KeyConditionExpression = keyTestsOf(described, search).map((test) => placeholders.test(placeholders.name(test.name), test))
+    .join(" AND ");
+  const FilterExpression = filtersOf(search).map((filter) => placeholders.filter(filter)).join(" AND ") || undefined;
+  const source = { TableName: described.TableName, IndexName: search.index || undefined };
+  const common = { ...source, Limit, ExclusiveStartKey, FilterExpression, ...placeholders.parameters(), ...more };
+  const answer = await (KeyConditionExpression ? call("Query", { ...common, KeyConditionExpression, ScanIndexForward: !search.reverse })
+    : call("Scan", common));
+  return { items: answer.Items ?? [], found: answer.Count, examined: answer.ScannedCount, next: answer.LastEvaluatedKey };
 };

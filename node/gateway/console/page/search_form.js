@@ -1,12 +1,12 @@
 // The form above a table's items: index, keys and filters.
 import { el, listen } from "./dom.js";
 import { choice, fieldList, row, showWhile, textField } from "./fields.js";
+import { TESTS, filtersOf, hasValue } from "./filters.js";
 import { visible } from "./format.js";
 import { TYPE_NAMES, indexesOf, keysOf } from "./schema.js";
-import { TESTS, filtersOf } from "./search.js";
 
 const KEY_TESTS = ["EQ", "BEGINS_WITH", "LT", "LE", "GT", "GE", "BETWEEN"];
-const FILTER_TYPES = Object.entries({ ...TYPE_NAMES, BOOL: "boolean", NULL: "null" });
+const FILTER_TYPES = Object.entries({ "": "as stored", ...TYPE_NAMES, BOOL: "boolean", NULL: "null" });
 
 const testOptions = (names) => names.map((is) => [is, TESTS.get(is)[0]]);
 const readAll = (fields) => Object.fromEntries(Object.entries(fields).map(([name, field]) => [name, field.hidden ? "" : field.read()]));
@@ -16,10 +16,10 @@ function filterField(filter = {}) {
   const is = choice("Test", testOptions([...TESTS.keys()]), filter.is);
   const type = choice("Type", FILTER_TYPES, filter.type);
   const fields = {
-    name: textField("Filter attribute", filter.name, { required: true }), is, type,
+    name: textField("Filter attribute", filter.name, { required: true, placeholder: "name, or path.to[0].it" }), is, type,
     value: showWhile(type, (chosen) => chosen !== "NULL", textField("Value", filter.value)), end: endField(is, filter.end),
   };
-  const operands = showWhile(is, (test) => test !== "EXISTS" && test !== "MISSING", row(type, fields.value, fields.end));
+  const operands = showWhile(is, hasValue, row(type, fields.value, fields.end));
   return el("div.row.filter", { read: () => readAll(fields) }, fields.name, is, operands);
 }
 
@@ -37,6 +37,7 @@ function keyFields(keys, search) {
   };
 }
 
+// The form's `isEdited` tells whether its fields differ from the search.
 export function searchForm(described, search, go) {
   const index = choice("Index", [["", "None"], ...indexesOf(described).map(({ IndexName }) => [IndexName, IndexName])], search.index);
   const keys = keyFields(keysOf(described, search.index), search);
@@ -45,6 +46,9 @@ export function searchForm(described, search, go) {
     table: search.table, index: index.read(), ...more, filters: filters.read().length > 0 && JSON.stringify(filters.read()),
   });
   listen(index.input, { change: () => find({}) });
-  const form = el("form.fields", row(index, Object.values(keys), el("button.primary", "Find")), filters);
+  const fieldsAsText = () => JSON.stringify([readAll(keys), filters.read()]);
+  const first = fieldsAsText();
+  const form = el("form.fields", { isEdited: () => fieldsAsText() !== first },
+    row(index, Object.values(keys), el("button.primary", "Find")), filters);
   return listen(form, { submit: () => find(readAll(keys)) });
 }

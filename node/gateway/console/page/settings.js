@@ -8,6 +8,7 @@ import { confirmEmptying } from "./empty_table.js";
 import { row, textField } from "./fields.js";
 import { NONE, bytes, plural, utc, visible } from "./format.js";
 import { indexCard, keyText } from "./indexes.js";
+import { itemsAtStake } from "./losses.js";
 import { indexesOf, keysOf } from "./schema.js";
 import { expiryRow, protectionRow, recoveryRow, streamRow } from "./switches.js";
 import { tablePage } from "./table_page.js";
@@ -26,8 +27,9 @@ async function readSettings(TableName) {
 const isSettled = ({ described, expiry }) => !expiry.TimeToLiveStatus.endsWith("ING") &&
   [described.TableStatus, ...indexesOf(described).map((index) => index.IndexStatus ?? "ACTIVE")].every((status) => status === "ACTIVE");
 
-function confirmDeletion({ visit, described: { TableName, TableId } }) {
-  const warning = "This deletes the table with all its items and indexes.";
+function confirmDeletion({ visit, described }) {
+  const { TableName, TableId } = described;
+  const warning = [itemsAtStake(described), " This deletes the table with all its items and indexes."];
   askByName(visit, { kind: "table", name: TableName, warning }, async () => {
     await write("DeleteTable", { TableName }, sameTable({ TableName, TableId }));
     if (visit.current()) visit.go("tables", {});

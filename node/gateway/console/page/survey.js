@@ -1,5 +1,6 @@
 // Asks for the cluster's state, and adds up what the nodes say.
 import { call } from "./api.js";
+import { readAttention } from "./attention.js";
 
 const HISTORY_POINTS = 60;
 const BURST_MS = 1000;
@@ -90,7 +91,7 @@ async function describeCluster() {
 }
 
 export async function survey() {
-  const cluster = await describeCluster();
+  const [cluster, { findings }] = await Promise.all([describeCluster(), readAttention()]);
   const { nodes } = cluster;
   const ofAllNodes = (list) => nodes.flatMap((node) => node[list].map((row) => ({ ...row, node: node.id })));
   const groups = new Map(cluster.groups.map((group) => [group.id, { ...group, replicas: [], reads: 0, writes: 0 }]));
@@ -102,5 +103,5 @@ export async function survey() {
   if (known && history.push(total) > HISTORY_POINTS) history.shift();
   const slow = inBursts(ofAllNodes("slow"));
   const latencies = percentiles(ofAllNodes("latencies"));
-  return { ...cluster, groups: [...groups.values()].map(judge), keys, slow, latencies, total, history };
+  return { ...cluster, findings, groups: [...groups.values()].map(judge), keys, slow, latencies, total, history };
 }

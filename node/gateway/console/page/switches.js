@@ -2,8 +2,9 @@
 import { recoveryOf } from "./backups.js";
 import { ask } from "./dialog.js";
 import { badge, button, el } from "./dom.js";
-import { check, choice, countField, showWhile, textField } from "./fields.js";
+import { check, choice, countField, nameField, showWhile } from "./fields.js";
 import { plural, visible } from "./format.js";
+import { expiryLosses } from "./losses.js";
 
 const VIEWS = { NEW_AND_OLD_IMAGES: "new and old items", NEW_IMAGE: "new items", OLD_IMAGE: "old items", KEYS_ONLY: "keys only" };
 const RECOVERY_DAYS = 35;
@@ -21,16 +22,24 @@ function switchRow(visit, title, on, value, makeDialog) {
   return [title, value, changer(visit, title, { text, action: text }, makeDialog)];
 }
 
-export function expiryRow({ visit, described: { TableName }, expiry: { TimeToLiveStatus: status, AttributeName: name }, change }) {
+export function expiryRow({ visit, described, expiry: { TimeToLiveStatus: status, AttributeName: name }, change }) {
+  const { TableName } = described;
   const on = name !== undefined;
   const value = [status.endsWith("ING") ? badge("warn", status.toLowerCase()) : state(on), on && visible(name)];
   return switchRow(visit, "Expiry (TTL)", on, value, () => {
-    const field = textField("Attribute", name, { required: true, readOnly: on });
+    const field = nameField("Attribute", name, { required: true, readOnly: on });
     const warning = on ? "Items will no longer expire."
       : "An item expires at the time in this attribute, in seconds since 1970. Items whose time has passed disappear at once, " +
         "unless the node sets a grace. A time more than five years ago is ignored.";
-    return [[el("p", warning), field],
-      () => change("UpdateTimeToLive", { TableName, TimeToLiveSpecification: { Enabled: !on, AttributeName: field.read() } })];
+    let warnedOf;
+    return [[el("p", warning), field], async () => {
+      const AttributeName = field.read();
+      const losses = on || warnedOf === AttributeName ? "" : await expiryLosses(described, AttributeName);
+      warnedOf = AttributeName;
+      if (losses) throw new Error(`${losses} Nothing has changed yet. Press Turn on again to go ahead.`);
+      if (!field.isConnected) return; // The user has cancelled during the count.
+      await change("UpdateTimeToLive", { TableName, TimeToLiveSpecification: { Enabled: !on, AttributeName } });
+    }];
   });
 }
 

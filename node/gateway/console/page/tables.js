@@ -1,5 +1,6 @@
 // The list of tables. Every group measures a table that is described, so only one page of them is.
 import { call } from "./api.js";
+import { findingsBadge, findingsOf, readAttention } from "./attention.js";
 import { createTable } from "./create_table.js";
 import { badge, button, card, el, link, listen, quiet, table } from "./dom.js";
 import { NONE, bytes, count, plural, visible } from "./format.js";
@@ -31,8 +32,8 @@ const describe = (TableName) =>
 
 const COLUMNS = [
   ["Table", (row) => link("items", { table: row.TableName }, row.TableName)],
-  ["State", ({ error, TableStatus: state }) => error?.denied ? badge("plain", "no rights")
-    : error ? badge("bad", error.message) : statusBadge(state)],
+  ["State", ({ error, TableStatus: state, findings }) => error?.denied ? badge("plain", "no rights")
+    : error ? badge("bad", error.message) : state === "ACTIVE" && findingsBadge(findings) || statusBadge(state)],
   ["Key", (row) => row.KeySchema?.map((key) => visible(key.AttributeName)).join(", ") ?? NONE],
   ["Indexes", (row) => indexesOf(row).map(({ IndexName: index }) =>
     link("items", { table: row.TableName, index }, badge("plain", index)))],
@@ -41,9 +42,10 @@ const COLUMNS = [
 ];
 
 export async function tables({ name = "", from = 0 }, visit) {
-  const names = (await allNames()).filter((known) => known.toLowerCase().includes(name.toLowerCase()));
+  const names = (await allNames()).filter((known) => known.toLowerCase().includes(name.trim().toLowerCase()));
   const end = Number(from) + PAGE_TABLES;
-  const rows = await Promise.all(names.slice(from, end).map(describe));
+  const [attention, ...all] = await Promise.all([readAttention(), ...names.slice(from, end).map(describe)]);
+  const rows = all.map((row) => ({ ...row, findings: findingsOf(attention, row.TableName) }));
   const search = el("input", { type: "search", placeholder: "Find a table", ariaLabel: "Find a table", value: name });
   return card("Tables", [listen(el("form", search), { submit: () => visit.go("tables", { name: search.value }) }),
     button("Create table", () => createTable(visit), ".primary")],

@@ -1,14 +1,15 @@
 // Drives the browser for the steps of this folder. They judge the data by the command line, never by the page.
 import { execFileSync } from "node:child_process";
 import { chromium } from "playwright-core";
+import { checkAccessibility } from "../axe.js";
 import { type } from "../person.js";
 
 const { CHROMIUM, CONSOLE, FASTPATH_BIN, FASTPATH_PICTURES } = process.env;
 export const MARKUP = "<img src=x onerror=alert(1)>\"'&amp;#?</td>é";
 export const DIGITS = "12345678901234567890123456789012345678";
 
-export const fastpath = (words, input) => execFileSync(`${FASTPATH_BIN}/fastpath`, `--timeout 60 ${words}`.split(" "),
-  { input, encoding: "utf8", stdio: "pipe", maxBuffer: 16 << 20 }).trim();
+export const fastpath = (words, input) => execFileSync(`${FASTPATH_BIN}/fastpath`,
+  `${words.startsWith("--timeout") ? "" : "--timeout 60 "}${words}`.split(" "), { input, encoding: "utf8", stdio: "pipe", maxBuffer: 16 << 20 }).trim();
 export const put = (table, ...items) => fastpath(`--typed import ${table} -`, items.map((item) => JSON.stringify(item)).join("\n"));
 export const stored = (table) => fastpath(`--typed export --quiet ${table} -`).split("\n").filter(Boolean).map((line) => JSON.parse(line));
 
@@ -33,9 +34,9 @@ const shown = () => page.locator("#view > *, #problem:visible").first().waitFor(
 
 export const reload = () => page.reload().then(shown);
 
-// Enters the page's address. An open editor may refuse that, so it is closed first.
+// Enters the page's address. An open dialog may refuse that, so it is closed first.
 export async function visit(name, parameters = {}) {
-  if (await field("Attributes").count() > 0) await press("Close");
+  while (await page.locator("dialog").count() > 0) await front().getByRole("button", { name: /^(Close|Cancel)$/ }).click();
   const address = `http://${CONSOLE}/#${name}?${new URLSearchParams(parameters)}`;
   if (address === page.url()) return reload();
   const change = await page.evaluateHandle(() => ({ seen: new Promise((done) => addEventListener("hashchange", () => done())) }));
@@ -70,8 +71,9 @@ export const loseAnswer = (operation) => intercept(operation, async (route) => {
   await route.abort("timedout");
 });
 
-// With FASTPATH_PICTURES=FOLDER, takes a picture in a wide and in a narrow window.
+// Checks the view with axe-core. With FASTPATH_PICTURES=FOLDER, takes a picture in a wide and in a narrow window.
 export async function picture(name) {
+  await checkAccessibility(page, name);
   for (const [width, suffix] of FASTPATH_PICTURES ? [[375, "-narrow"], [1280, ""]] : []) {
     await page.setViewportSize({ width, height: 720 });
     await page.screenshot({ path: `${FASTPATH_PICTURES}/${name}${suffix}.png`, fullPage: await page.locator("dialog").count() === 0 });

@@ -120,6 +120,7 @@ export const keyboardSteps = {
     assert.equal(await dialogs(), 0);
     await keys("Meta+Enter");
     await sees("dialog", "Run it again?");
+    await picture("run-again");
     await keys("Enter"); // The focus is on Cancel.
     await closed();
     assert.equal(stored("typed")[0].n.N, "2");
@@ -128,6 +129,7 @@ export const keyboardSteps = {
     await keys("Control+Enter");
     await enter("a");
     await sees("dialog pre", '"id": "a"');
+    await picture("result");
     await keys("Escape");
     await closed();
   },
@@ -214,5 +216,9 @@ export const keyboardSteps = {
     await sees("footer", "Page 2");
     await keys("Enter");
     await sees("footer", "Page 3");
+    await page.setViewportSize({ width: 200, height: 600 });
+    await keys("Shift+Tab", "Shift+Tab", "ArrowRight");
+    await page.waitForFunction(() => document.querySelector(".scroll").scrollLeft > 0);
+    await page.setViewportSize({ width: 640, height: 600 });
   },
 };

@@ -24,22 +24,38 @@ export const pairSteps = {
     await sees("#view", "No pair");
     fastpath("table create fastpath_pair --partition-key key:S --ttl expires");
     space = { N: `${JSON.parse(fastpath("--json table describe orders")).space}` };
-    await shows("not following", /No daemon is active.*was live/);
-    await shows("healthy", /db-2.*orderslive.*2 ms/, LEASE, record("mapping/other", { state: { S: "stopped" }, space: { N: "1" } }));
+    await shows("needs attention", /no daemon is active.*not following.*was live/);
+    await shows("healthy", /db-2.*ordersorderslive.*2 ms/, LEASE, record("mapping/other", { state: { S: "stopped" }, space: { N: "1" } }));
     await picture("pair");
-    await shows("not known", /report is [\d.]+ min old.*was live/, status({}, 120));
-    await shows("not known", /clock is ahead/, status({}, -3600));
-    await shows("not following", /has no news/, status({ following: { BOOL: false }, health: { S: "has no news of PostgreSQL" } }));
+    await shows("needs attention", /report is \d+ min old.*was live/, status({}, 120));
+    await shows("needs attention", /clock is ahead/, status({}, -3600));
+    await shows("needs attention", /has no news/, status({ following: { BOOL: false }, health: { S: "has no news of PostgreSQL" } }));
     await shows("needs attention", /31 s behind/, status({ lags: list("31000 orders", "2 ") }));
     await shows("needs attention", /<img/, status({ warnings: list(MARKUP) }));
-    await shows("needs attention", /3 differences/, mapping({ differences: { N: "3" } }));
+    await shows("needs attention", /differences from PostgreSQL: 3/, mapping({ differences: { N: "3" } }));
     await shows("needs attention", /is repairing: a column/, mapping({ state: { S: "filling" }, repair: { S: "a column has changed" } }));
-    await shows("copying", /2 of about 5 rows/, mapping({ state: { S: "filling" }, rows: { N: "2" }, expected: { N: "5" } }));
-    await shows("needs attention", /is stopped: its table is gone.*1 row set aside.*Last error of orders.*it failed/,
+    await shows("needs attention", /2 of about 5 rows/, mapping({ state: { S: "filling" }, rows: { N: "2" }, expected: { N: "5" } }));
+    await shows("needs attention", /is stopped: its table is gone.*rows set aside: 1.*Last error of orders.*it failed/,
       mapping({ state: { S: "stopped" }, reason: { S: "its table is gone" } }), status({ errors: list("1798500000 orders it failed") }),
       record("aside/orders/id=7", { mapping: { S: "orders" } }));
     await picture("pair-troubled");
+    await visit("items", { table: "orders" });
+    await sees(".banner", "its mapping orders is stopped");
     fastpath('item delete fastpath_pair --key "shop/aside/orders/id=7"');
+  },
+  async "the overview leads to one page for all mappings and tables in SQL"() {
+    const copy = (state, error = "") => ({ M: { state: { S: state }, error: { S: error } } });
+    const sql = { M: { lag_ms: { N: "400" }, tables: { M: { things: copy("live"), orders: copy("failed", "a constraint refuses") } } } };
+    const owed = { M: { orders: { M: { waiting: { N: "12" }, lag_ms: { N: "300" } } } } };
+    put("fastpath_pair", status({ sql, owed }), mapping(), record("mapping/gone", { state: { S: "stopped" }, cause: { S: "left" } }));
+    await visit("overview");
+    await sees("[aria-label=Cluster]", "Needs attention");
+    await page.locator("tr", { hasText: "its mapping other is stopped" }).getByRole("link", { name: "Pair" }).click();
+    for (const row of [/^ordersorderslive.*2 ms/, /^other–stopped/, /^orderslive300 ms12/, /^thingslive400 ms/, /^ordersfailed–a con/]) {
+      await sees("tr", row);
+    }
+    assert.doesNotMatch(await page.textContent("#view"), /mapping gone/);
+    await picture("pairs");
   },
   async "a state that cannot be refreshed stops being healthy"() {
     await shows("healthy", /live/);
@@ -48,7 +64,7 @@ export const pairSteps = {
       const { now } = Date;
       Date.now = () => now() + 30000;
     });
-    await sees(".problem", "last known report");
+    await sees(".problem", "last answer is");
     assert.equal(await page.locator(".badge.good").count(), 0);
     await page.unrouteAll();
     await reload();

@@ -54,6 +54,7 @@ export const tableSteps = {
     await save("Turn on", /^Expiry \(TTL\)onexpires at/);
     await press("Turn on: Stream");
     await choose(field("Each record has"), "keys only");
+    await picture("stream");
     await save("Turn on", /^Streamonkeys only/);
     await press("Change: Point-in-time recovery");
     await page.getByRole("checkbox").check();
@@ -61,6 +62,7 @@ export const tableSteps = {
     await picture("recovery");
     await save("Save", /^Point-in-time recovery.*7 days/);
     await press("Turn on: Deletion protection");
+    await picture("protection");
     await save("Turn on", /^Deletion protectionon/);
     await press("Change: Capacity");
     await choose(field("Mode"), "provisioned");
@@ -70,6 +72,7 @@ export const tableSteps = {
     await press("Add tag");
     await type(field("Key"), "team");
     await type(field("Value"), "shop");
+    await picture("tag");
     await save("Save", /^teamshop/);
     await press("Add index");
     await type(field("Index name"), "by_odd");
@@ -88,6 +91,7 @@ export const tableSteps = {
     await deleteByName("index", "by_odd");
     await page.locator("tr", { hasText: "by_odd" }).waitFor({ state: "detached" });
     await press("Remove");
+    await picture("remove-tag");
     await save("Remove tag");
     await press("Change: Capacity");
     await choose(field("Mode"), "on demand");

@@ -5,6 +5,7 @@ import { after, test } from "node:test";
 import { browser, page, signIn } from "./driver.js";
 import { itemSteps } from "./items.js";
 import { keyboardSteps } from "./keyboard.js";
+import { matchSteps } from "./matches.js";
 import { pairSteps } from "./pairs.js";
 import { rightsSteps } from "./rights.js";
 import { searchSteps } from "./searches.js";
@@ -18,7 +19,7 @@ test("the daily work", async () => {
   page.on("dialog", (dialog) => dialog.type() === "beforeunload" || wrong.push(dialog));
   page.on("console", (message) => /Content Security Policy|Trusted/.test(message.text()) && wrong.push(message.text()));
   await signIn(readFileSync(process.env.FASTPATH_KEY_FILE, "utf8"));
-  const steps = { ...tableSteps, ...itemSteps, ...searchSteps, ...keyboardSteps, ...pairSteps, ...rightsSteps };
+  const steps = { ...tableSteps, ...itemSteps, ...searchSteps, ...keyboardSteps, ...matchSteps, ...pairSteps, ...rightsSteps };
   for (const [name, step] of Object.entries(steps)) {
     console.log(name);
     await step().catch(async (error) => assert.fail(`${error.stack}\n${wrong}\n${(await page.innerText("body")).slice(0, 4000)}`));
