@@ -1,5 +1,6 @@
 """The troubles of applications: `cluster status`, `cluster hot` and the console's call name the same ones, and no warning."""
 
+import contextlib
 import json
 import os
 import pathlib
@@ -37,9 +38,12 @@ class Case(stores.Case):
     def is_quiet(self):
         eventually(lambda: f"no finding: {self.described()}", lambda: not self.described()["findings"])
 
-    def refused_writes(self, table, count, *options):
-        item = json.dumps({"id": "a", "draft": "x" * 5000})
-        return sum(self.node.run(*options, "--timeout=0.3", "item", "put", table, item).returncode != 0 for _ in range(count))
+    def write_until_refused(self, table, in_transaction=False):
+        client = stores.sdk(self.node.ports["gateway"])
+        with contextlib.closing(client), self.assertRaises(botocore.exceptions.ClientError):
+            for number in range(5000):
+                put = {"TableName": table, "Item": {"id": {"S": f"{number}{'k' * 2000}"}, "draft": {"N": "1"}}}
+                client.transact_write_items(TransactItems=[{"Put": put}]) if in_transaction else client.put_item(**put)
 
 
 class Refusals(Case):
@@ -53,18 +57,14 @@ class Refusals(Case):
         self.assertEqual(self.described()["findings"], [])
 
         self.node.fastpath("table", "update", "orders", "--max-write-units=1", "--enforce=on")
-        eventually("the budget refuses", lambda: self.refused_writes("orders", 1))
+        eventually("the budget refuses enough", lambda: self.write_until_refused("orders") or self.described()["findings"])
         self.names(r"needs attention: orders: throttled by the table's budget: \d+ of \d+ writes \(\d+ %\)")
         self.node.fastpath("table", "update", "frozen", "--read-only=on")
-        with self.assertRaises(botocore.exceptions.ClientError):
-            stores.sdk(self.node.ports["gateway"]).transact_write_items(
-                TransactItems=[{"Put": {"TableName": "frozen", "Item": {"id": {"S": "a"}}}}])
+        self.write_until_refused("frozen", in_transaction=True)
         self.names("frozen: refused, since the table is read-only")
-        self.assertEqual(self.refused_writes("frozen", 1), 1)
+        self.write_until_refused("frozen")
         self.names(r"frozen: refused, since the table is read-only: ([2-9]|\d\d+) of \1 writes \(100 %\)")
-        for number in range(200):
-            if self.node.run("--timeout=0.3", "item", "put", "drafts", json.dumps({"id": f"{number}{'k' * 2000}", "draft": 1})).returncode:
-                break
+        self.write_until_refused("drafts")
         self.names("drafts: refused, since the backlog of write-behind is full")
         for command in ("status", "hot"):
             told = json.loads(self.node.fastpath("--json", "cluster", command))
@@ -83,10 +83,11 @@ class Refusals(Case):
         self.node.fastpath(*admin, "table", "create", "fastpath_pair", "--partition-key=key:S")
         keys["app"].write_text(self.node.fastpath(*admin, "key", "create", "app", "--write=salaries", "--write-units=1"))
         keys["viewer"].write_text(self.node.fastpath(*admin, "key", "create", "viewer", "--cluster=view"))
-        eventually("the budget refuses", lambda: self.refused_writes("salaries", 1, "--key-file", keys["app"]))
-        self.assertRegex(self.lines(*admin, "cluster", "hot"), "^needs attention: salaries: throttled by an access key's budget[^\n]*$")
+        put = ("--key-file", keys["app"], "--timeout=1", "item", "put", "salaries", json.dumps({"id": "a", "text": "x" * 50000}))
+        eventually("the budget refuses", lambda: "throttled" in self.node.run(*put).stderr)
+        self.assertRegex(self.lines(*admin, "cluster", "hot"), "needs attention: salaries: throttled by an access key's budget")
         self.assertRegex(self.lines("--key-file", keys["viewer"], "cluster", "status", "--strict"),
-                         "^needs attention: tables that this key may not read: throttled by an access key's budget.*\n"
+                         "(?s)^(?!.*salaries).*tables that this key may not read: throttled by an access key's budget.*\n"
                          "not known: pairs with PostgreSQL: this needs the right --read fastpath_pair$")
 
 

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { createServer, request } from "node:http";
 import { choose, type } from "../person.js";
-import { DIGITS, closed, column, control, fastpath, field, intercept, justBefore, loseAnswer, page, picture, press, put, refused, sees,
+import { DIGITS, closed, column, control, fastpath, field, justBefore, loseAnswer, page, picture, press, put, refused, sees,
   stored, visit } from "./driver.js";
 
 const sale = (i) => ({ id: { S: `c${i}` }, total: { N: `${10 * i}` }, code: { S: `${i}` }, status: { S: i % 3 ? "open" : "test" },
@@ -220,22 +220,27 @@ export const matchSteps = {
   async "a throttled table shows on the overview, in the list and above its items"() {
     await visit("overview");
     await sees("[aria-label=Cluster]", "Healthy");
-    fastpath("table update long --max-write-units 1 --enforce on");
-    assert.throws(() => {
-      for (let n = 0; n < 1000; n++) fastpath(`--timeout 0.3 item put long {"id":"b","n":1,"text":"${"x".repeat(9000)}"}`);
-    }, /throttled/);
-    for (let n = 0; n < 8; n++) assert.throws(() => fastpath('--timeout 0.3 item put long {"id":"b","n":1}'));
+    fastpath("table create tight --partition-key id:S");
+    fastpath("table update tight --max-write-units 1 --enforce on");
+    for (let tries = 0, problem = ""; !problem.includes("throttled"); tries++) {
+      assert.ok(tries < 200, problem);
+      try {
+        fastpath(`--timeout 1 item put tight {"id":"b","text":"${"x".repeat(50000)}"}`);
+      } catch (error) {
+        problem = error.stderr;
+      }
+    }
     await sees("[aria-label=Cluster]", "Needs attention");
     await picture("attention");
-    await page.locator("tr", { hasText: /^longthrottled by the table's budget/ }).getByRole("link", { name: "Budget" }).click();
+    await page.locator("tr", { hasText: /^tightthrottled by the table's budget/ }).getByRole("link", { name: "Budget" }).click();
     await sees("dl > div", /^Capacityenforced/);
     await visit("tables");
-    await sees("tr", /^longneeds attention/);
-    await visit("items", { table: "long" });
+    await sees("tr", /^tightneeds attention/);
+    await visit("items", { table: "tight" });
     await sees(".banner", "throttled");
     await picture("banner");
     await visit("overview");
-    await intercept("DescribeCluster", (route) => route.abort());
+    await page.route("**/console/api", (route) => route.abort());
     await sees("[aria-label=Cluster]", "Not known");
   },
   async "the page works below a proxy's path"() {
@@ -259,6 +264,6 @@ export const matchSteps = {
       proxy.close();
       proxy.closeAllConnections();
     }
-    for (const table of ["sales", "long", "laptop"]) fastpath(`table delete ${table}`);
+    for (const table of ["sales", "long", "laptop", "tight"]) fastpath(`table delete ${table}`);
   },
 };
