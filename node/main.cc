@@ -55,6 +55,7 @@
 #include "node/io/network.h"
 #include "node/io/node_tls.h"
 #include "node/io/operation_counters.h"
+#include "node/io/pod_settings.h"
 #include "node/io/region_access.h"
 #include "node/io/resources.h"
 #include "node/io/restart.h"
@@ -148,8 +149,10 @@ class DynamoDb final : public HttpService {
 // Owns all parts of the process. Each part is declared after the parts that it uses.
 class Process {
  public:
-  Process(Config config, std::vector<std::string> arguments)
-      : config_(std::move(config)), arguments_(std::move(arguments)) {}
+  Process(Config config, std::vector<std::string> arguments, bool ready_with_data)
+      : config_(std::move(config)),
+        arguments_(std::move(arguments)),
+        ready_with_data_(ready_with_data) {}
   // For `fastpathd dev`. Requires that signals are held.
   Process(Config config, const dev::Trial* trial) : config_(std::move(config)), trial_(trial) {}
 
@@ -249,6 +252,7 @@ class Process {
               &secrets_, volume_.get(), &regions_,
               [this] { return ThreadProcessorTime() + executor_.borrowed_us(); }},
         NodeCallbacks());
+    if (ready_with_data_) node_->BeReadyOnlyWithData();
     crashes_.SetIdentity(&node_->identity());
     return absl::OkStatus();
   }
@@ -559,6 +563,7 @@ class Process {
 
   Config config_;
   const std::vector<std::string> arguments_;
+  const bool ready_with_data_ = false;
   const dev::Trial* const trial_ = nullptr;  // Null, except in `fastpathd dev`.
   CrashFile crashes_;
   absl::StatusOr<uint32_t> held_version_ = ReadHeldVersion(config_.data);
@@ -612,6 +617,7 @@ int CheckFiles(const Config& config) {
   status.Update(OpenBackupStorage(config).status());
   status.Update(dev::CheckUnmarked(config.data));
   status.Update(ReadHeldVersion(config.data).status());
+  status.Update(ReadPodSettings().status());
   if (!status.ok()) std::fprintf(stderr, "fastpathd: %s\n", std::string(status.message()).c_str());
   return status.ok() ? 0 : 2;
 }
@@ -674,8 +680,14 @@ int main(int argc, char** argv) {
                static_cast<size_t>(line.config.gateway.threads.value_or(1)));
   // Process 1 would ignore the signal while it opens its store, which may wait for space.
   if (getpid() == 1) std::signal(SIGTERM, [](int) { std::_Exit(0); });
+  const absl::StatusOr<PodSettings> pod = ReadPodSettings();
+  const absl::Status own = pod.ok() ? CheckPinnedAddress(*pod, line.config) : pod.status();
+  if (!own.ok()) {
+    spdlog::critical("cannot_start reason=\"{}\"", std::string(own.message()));
+    return 2;
+  }
   const std::vector<std::string> arguments(argv, argv + argc);
-  const int exit_code = Process(std::move(line.config), arguments).Run();
+  const int exit_code = Process(std::move(line.config), arguments, pod->ready_with_data).Run();
   if (exit_code == kRunAgain) RunProgramAgain(arguments);
   return exit_code;
 }

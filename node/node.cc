@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/access/key_admin.h"
 #include "node/access/key_store.h"
+#include "node/cluster/data_wait.h"
 #include "node/deliveries/index_waits.h"
 #include "node/regions/comparisons.h"
 #include "node/regions/hazard_watch.h"
@@ -46,6 +47,7 @@ Node::Node(NodeOptions options, Ports ports, Callbacks callbacks)
 
 Node::~Node() {
   // The server goes last: requests that end with the shard may answer through it.
+  data_wait_.reset();
   joiner_.reset();
   meta_.reset();
   timekeeper_.reset();
@@ -515,6 +517,12 @@ void Node::AddJobs(Jobs& jobs) {
   jobs.Add(&tables_->regions());
   jobs.Add(orders_.get());
   jobs.OnTick(Pace::kSlow, [this] { TellIfReady(); });
+  if (!awaits_data_) return;
+  data_wait_ = std::make_unique<DataWait>(
+      MakeEnvironment(), DataWait::Parts{shard_.get(), directory_.get(), rebuilder_.get(), &self_});
+  jobs.OnTick(Pace::kSlow, [this] {
+    if (ready_) data_wait_->Tick();
+  });
 }
 
 void Node::Tick() {
@@ -573,8 +581,12 @@ bool Node::healthy() const {
 }
 
 std::string Node::WhyUnready() const {
-  const std::string down = WhyDown();
-  return down.empty() ? health_->WhyUnready() : down;
+  if (awaits_data_ && joiner_ != nullptr && !identity_.member() && !joiner_->problem().empty()) {
+    return "this node waits to join a cluster: " + joiner_->problem();
+  }
+  if (std::string down = WhyDown(); !down.empty()) return down;
+  if (data_wait_ != nullptr && !data_wait_->why().empty()) return data_wait_->why();
+  return health_->WhyUnready();
 }
 
 // A balancer in front of several regions must also leave a single node that cannot serve.

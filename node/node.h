@@ -58,6 +58,8 @@ class Keys;
 
 namespace fastpath::node {
 
+class DataWait;
+
 struct Ports {
   Clock* clock = nullptr;
   Random* random = nullptr;
@@ -95,6 +97,7 @@ class Node {
   Node(NodeOptions options, Ports ports, Callbacks callbacks);
   ~Node();
 
+  void BeReadyOnlyWithData() { awaits_data_ = true; }  // Before Start. See cluster/data_wait.h.
   void Start();
   void AnnounceStop();  // The node still serves, but gets no more leaders.
   // Hands leadership over, answers what is in flight, flushes the engine. Takes
@@ -210,6 +213,7 @@ class Node {
   bool running_ = false;
   bool ready_ = false;
   bool draining_ = false;
+  bool awaits_data_ = false;
   Micros next_tick_ = 0;
   Micros running_since_ = 0;
   std::function<void()> drained_;
@@ -250,6 +254,7 @@ class Node {
   std::unique_ptr<MetaDriver> meta_;
   std::unique_ptr<StreamTrim> stream_trim_;
   std::unique_ptr<Joiner> joiner_;
+  std::unique_ptr<DataWait> data_wait_;  // Null unless it runs and `awaits_data_`.
   Lifetime lifetime_;
 };
 

@@ -19,6 +19,7 @@ class Joiner {
   Joiner(const Environment& environment, const api::Node& self,
          std::function<void(const peer::JoinResult&)> done, std::function<void()> nobody);
   void Ask();
+  const std::string& problem() const { return last_problem_; }  // Empty before the first answer.
 
  private:
   void Answered(const std::string& address, absl::StatusOr<peer::Answer> answer);

@@ -5,6 +5,7 @@ tests/cluster/deployment/poison.py follows the runbook out of that state.
 
 import collections
 import json
+import shutil
 import signal
 import subprocess
 import threading
@@ -77,8 +78,27 @@ class Poison(WithNodes):
         first.expect_warnings("crashed, and stopped before entry", wait=self.supervise)
         print("restarts:", list(self.restarts.values()), "stopped:", self.stopped_groups())
 
+    @effort.only_long
+    def test_pods_get_ready_beside_a_stopped_group_also_on_an_empty_volume(self):
+        first = self.add("--groups=2")
+        first.fill(0)
+        keys = self.key_of_each_group(2)
+        for _ in range(2):
+            self.add()
+        first.wait_for_cluster(3)
+        for node in self.nodes:
+            node.variables["FASTPATH_READY_WITH_DATA"] = "1"
+        first.call("DeleteItem", Key=key_of(keys[1]), **planted("segv"))
+        self.supervise("the group stops everywhere", lambda: all(node.stopped() for node in self.nodes))
+        self.nodes[2].kill()
+        shutil.rmtree(self.nodes[2].data)
+        self.nodes[2].relaunch()
+        self.supervise("all are ready", lambda: all(node.status() and node.ask("/readyz")[0] == 200 for node in self.nodes))
+        self.assertEqual([each["group"] for each in self.nodes[2].status()["replicas"]], [0, 2])
+
     def poison_a_write(self):
         node = self.add("--groups=2")
+        node.variables["FASTPATH_READY_WITH_DATA"] = "1"
         node.fill(0)
         self.keys = self.key_of_each_group(2)
         self.items = node.items(TABLE)

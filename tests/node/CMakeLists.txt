@@ -10,6 +10,7 @@ fastpath_test(node_region_watch region_watch_test.cc)
 fastpath_test(node_link link_test.cc)
 fastpath_test(node_item_queue item_queue_test.cc)
 fastpath_test(node_ledger ledger_test.cc)
+fastpath_test(node_data_need data_need_test.cc)
 fastpath_test(node_gateway_http http_stream_test.cc signature_test.cc)
 fastpath_test(node_gateway_server gateway_server_test.cc backup_threads_test.cc turn_executor_test.cc)
 fastpath_test(node_gateway gateway/shape_test.cc gateway/translation_test.cc gateway/legacy_test.cc
@@ -33,6 +34,11 @@ set_tests_properties(node_console node_console_work PROPERTIES COST 100) # Too l
 add_test(NAME node_settings COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/settings_test.py)
 set_tests_properties(node_settings PROPERTIES TIMEOUT 300 LABELS "slow;rocksdb"
                      ENVIRONMENT "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>")
+
+add_test(NAME node_pods COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/pods_test.py)
+set_tests_properties(node_pods PROPERTIES TIMEOUT 900 LABELS "slow;rocksdb"
+                     ENVIRONMENT "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>")
+fastpath_cluster_suite(node_pods)
 
 add_test(NAME node_recover_region
          COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/recover_region_test.py)

@@ -1,0 +1,28 @@
+// The settings of a node in a pod. They are environment variables, which older programs ignore; a
+// key of the configuration would block the way back (node/README.md "In a pod").
+//
+// Threads: blocks in the caller's.
+#pragma once
+
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "node/config/config.h"
+
+namespace fastpath::node {
+
+struct PodSettings {
+  bool ready_with_data = false;
+  bool pin_address = false;
+  // Peer addresses. Both have one '*' for the same text, or none. Empty: there was no move.
+  std::string moved_from;
+  std::string moved_to;
+};
+
+absl::StatusOr<PodSettings> ReadPodSettings();
+
+// Fails if the address is pinned, and the data folder belongs to another one. It only reads the
+// store, which must not be open.
+absl::Status CheckPinnedAddress(const PodSettings& settings, const Config& config);
+
+}  // namespace fastpath::node
