@@ -23,7 +23,8 @@ if(FASTPATH_CLIENT_ONLY)
 endif()
 
 set(FASTPATH_COLD "client/(attention|monitoring|process|rollout|usage)/" "client/cli/([a-z_]*[.]cc|backup/|bulk/|cluster/|keys/|mirror/|import/import[.]cc)"
-                  "client/hybrid/(commands|modes|setup)/" "client/hybrid/sql/(check_sql|report|schema|upkeep)[.]cc")
+                  "client/hybrid/(commands|modes|setup)/" "client/hybrid/sql/(check_sql|report|schema|upkeep)[.]cc"
+                  "client/(hybrid/daemon/fitness|mirror/access)[.]cc")
 
 # The C++ lines of the top README.md.
 add_executable(tour example/tour.cc)

@@ -282,8 +282,9 @@ Exit TriggerOnTable(Context& context, TriggerArguments given) {
        .failure_lasts = FromSeconds(given.lease_s),
        .log = [](const std::string& line) { PrintNote(line); },
        .webhook = !given.url.empty()});
-  const auto page = monitoring::ServeMetrics(
-      {given.metrics, [&] { return monitor.Metrics(); }, [&] { return monitor.Trouble(); }});
+  const auto page = monitoring::ServeMetrics({given.metrics, [&] { return monitor.Metrics(); },
+                                              [&] { return monitor.Trouble(); },
+                                              [&] { return monitor.WhyUnready(); }});
   if (!page.ok()) {
     PrintError(std::string(page.status().message()));
     return kRefused;

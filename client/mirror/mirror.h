@@ -40,6 +40,8 @@ struct Setup {
   Note note = [](const std::string&) {};
   std::function<void(const Report&)> observe = [](const Report&) {};
   std::function<void(uint64_t done, uint64_t total)> comparing = [](uint64_t, uint64_t) {};
+  // If it is set, Run checks this process's rights beside its work (access.h).
+  std::function<void(const absl::Status&)> checked = nullptr;
 };
 
 struct RunOptions {

@@ -2,8 +2,10 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <thread>
 
 #include "absl/strings/str_cat.h"
+#include "client/mirror/access.h"
 #include "client/mirror/beats.h"
 #include "client/mirror/mirror.h"
 #include "client/mirror/session.h"
@@ -197,6 +199,9 @@ absl::Status Run(const Setup& setup, const RunOptions& options) {
     setup.note("the mirror was finished earlier, so it copies nothing");
     return absl::OkStatus();
   }
+  const std::jthread checker([&](const std::stop_token& stop) {
+    if (setup.checked) CheckAccessUntilGranted(setup, *state, !options.once, stop);
+  });
   return TakeTurns(setup, options, *state);
 }
 

@@ -13,7 +13,11 @@ HttpAnswer AnswerOfMetricsPage(const MetricsPage& page, const HttpRequest& reque
     return PlainTextAnswer(403, absl::StrCat(auth::kForeignHost, "\n"));
   }
   if (path == "/metrics") return PlainTextAnswer(200, page.metrics());
-  if (path != "/healthz") return PlainTextAnswer(404, "there are /metrics and /healthz\n");
+  if (path == "/readyz") {
+    const std::string why = page.unready();
+    return why.empty() ? PlainTextAnswer(200, "ok\n") : PlainTextAnswer(503, why + "\n");
+  }
+  if (path != "/healthz") return PlainTextAnswer(404, "there are /metrics, /healthz and /readyz\n");
   const std::string trouble = page.trouble();
   if (!trouble.empty()) return PlainTextAnswer(503, trouble + "\n");
   return PlainTextAnswer(200, page.unsure && page.unsure() ? "not known\n" : "ok\n");

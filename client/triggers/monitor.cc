@@ -59,6 +59,7 @@ void Monitor::Measured(absl::StatusOr<Backlog> backlog) {
   const std::lock_guard lock(mutex_);
   state_.backlog = std::move(backlog);
   state_.backlog_until = options_.now() + kBacklogLasts;
+  state_.read_stream = state_.read_stream || TroubleOfBacklog(state_).empty();
 }
 
 void Monitor::Prepared(size_t target, const absl::Status& status) {
@@ -70,6 +71,15 @@ void Monitor::Prepared(size_t target, const absl::Status& status) {
     state_.ready_targets.erase(target);
   }
   LogReadiness(std::move(lock));
+}
+
+void Monitor::TriedTarget(const absl::Status& status) {
+  if (!status.ok()) {
+    LogSometimes(kTarget,
+                 absl::StrCat("leaving the records to the other workers, as ", status.message()));
+  }
+  const std::lock_guard lock(mutex_);
+  state_.target_failed = !status.ok();
 }
 
 void Monitor::Filtered(size_t records) {
@@ -151,12 +161,26 @@ std::string Monitor::TroubleOfTargets(size_t ready) const {
                       options_.webhook ? " connections" : " processes");
 }
 
-std::string Monitor::TroubleOf(const State& state) const {
-  const bool waits = state.standing == rollout::Standing::kWaiting;
-  if (waits && !state.successor_lives)
+std::string Monitor::TroubleOfFilters(const State& state) {
+  if (state.standing == rollout::Standing::kWaiting && !state.successor_lives)
     return "the group has a newer --filter, and this worker waits for its workers to return";
   if (state.standing == rollout::Standing::kOutdated)
     return "the group has a newer --filter, so this worker takes no records";
+  return "";
+}
+
+std::string Monitor::TroubleOfBacklog(const State& state) {
+  if (!state.backlog.ok()) {
+    return absl::StrCat("the backlog is unknown: ", state.backlog.status().message());
+  }
+  if (state.backlog->gap) return "the group's position is gone, so changes are missing";
+  return state.backlog->closed ? "the stream is closed, so changes leave no records" : "";
+}
+
+std::string Monitor::TroubleOf(const State& state) const {
+  const bool waits = state.standing == rollout::Standing::kWaiting;
+  if (std::string trouble = TroubleOfFilters(state); !trouble.empty()) return trouble;
+  if (state.target_failed) return TroubleOfTargets(0);
   if (!waits && !state.running) return "the worker is starting or stopping";
   if (options_.now() < state.cluster_fails_until) return "a call failed: " + state.cluster_failure;
   if (!waits && state.ready_targets.size() < options_.targets)
@@ -164,11 +188,7 @@ std::string Monitor::TroubleOf(const State& state) const {
   if (!state.failing_shards.empty()) {
     return absl::StrCat("the delivery of shard ", state.failing_shards.begin()->first, " fails");
   }
-  if (!state.backlog.ok()) {
-    return absl::StrCat("the backlog is unknown: ", state.backlog.status().message());
-  }
-  if (state.backlog->gap) return "the group's position is gone, so changes are missing";
-  if (state.backlog->closed) return "the stream is closed, so changes leave no records";
+  if (std::string trouble = TroubleOfBacklog(state); !trouble.empty()) return trouble;
   if (state.backlog->age > options_.age_limit) {
     return absl::StrCat("the group is ", state.backlog->age.count(), " s behind");
   }
@@ -176,6 +196,20 @@ std::string Monitor::TroubleOf(const State& state) const {
 }
 
 std::string Monitor::Trouble() const { return TroubleOf(Snapshot()); }
+
+std::string Monitor::WhyUnready() const {
+  const State state = Snapshot();
+  const bool waits = state.standing == rollout::Standing::kWaiting;
+  if (std::string trouble = TroubleOfFilters(state); !trouble.empty()) return trouble;
+  if (state.target_failed) return TroubleOfTargets(0);
+  if (!waits && !state.running) return "the worker is starting or stopping";
+  if (state.succeeded > 0 || state.handled > 0) return "";
+  if (!waits && state.ready_targets.size() < options_.targets)
+    return TroubleOfTargets(state.ready_targets.size());
+  const bool gave_up = state.failed > 0 && state.stored + state.discarded > 0;
+  if (!state.failing_shards.empty() || gave_up) return "all deliveries of this worker have failed";
+  return state.read_stream ? "" : TroubleOfBacklog(state);
+}
 
 std::string Monitor::Metrics() const {
   using Families = monitoring::MetricFamilies;

@@ -61,6 +61,7 @@ class Monitor {
   void ClusterFailed(const std::string& why);
   void Measured(absl::StatusOr<Backlog> backlog);
   void Prepared(size_t target, const absl::Status& status);
+  void TriedTarget(const absl::Status& status);  // Outside the group. Ok: the worker may enter.
   void Filtered(size_t records);
   void Invoked(LaneId lane, Answer::Kind kind, const Delivery::Verdict& verdict,
                std::chrono::duration<double> took);
@@ -73,15 +74,20 @@ class Monitor {
   void AcceptedGap(uint32_t shard);
 
   std::string Trouble() const;  // Empty: healthy. It contains no data of items.
+  // Empty: the worker may replace another one. Once it has delivered an event, neither a failing
+  // delivery nor the cluster counts against it.
+  std::string WhyUnready() const;
   std::string Metrics() const;
 
  private:
   enum Topic { kCluster, kTarget, kShard, kTopics };
   struct State {
     bool running = false;
-    bool delivering = false;  // As the log last said.
+    bool read_stream = false;  // Some look at the backlog has found no gap in an open stream.
+    bool delivering = false;   // As the log last said.
     rollout::Standing standing = rollout::Standing::kCurrent;
     bool successor_lives = false;
+    bool target_failed = false;
     std::set<size_t> ready_targets;
     std::map<uint32_t, std::set<size_t>> failing_shards;  // Each has some failing lanes.
     std::string cluster_failure;
@@ -95,6 +101,8 @@ class Monitor {
   void ClearLane(LaneId lane);  // REQUIRES: `mutex_` is held.
   State Snapshot() const;
   std::string TroubleOf(const State& state) const;
+  static std::string TroubleOfFilters(const State& state);
+  static std::string TroubleOfBacklog(const State& state);
   std::string TroubleOfTargets(size_t ready) const;
   // Scripts wait for the word "delivering", so no other line has it. Releases the lock.
   void LogReadiness(std::unique_lock<std::mutex> lock);

@@ -9,6 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/formats/stream_record.h"
+#include "client/streams/consumer_groups.h"
 #include "client/triggers/dispatcher.h"
 #include "client/triggers/on_failure.h"
 #include "partition/model/changes.h"
@@ -167,12 +168,27 @@ void Trigger::WarnOfMissingImages(const api::Stream& stream) {
   }
 }
 
+// A worker with a wrong target must neither take shards from working ones, nor outdate their
+// filters. A lone worker enters in any case, so that a new group gets its positions.
+Result<bool> MayEnterGroup(Client& client, TriggerParts& parts, Monitor& monitor,
+                           const Abandoned& stopped) {
+  Result<ConsumerGroups> groups =
+      ListConsumerGroups(client, parts.table.name(), parts.group).Wait();
+  if (!groups.ok() && groups.code() != api::TABLE_NOT_FOUND) return groups.failure();
+  const bool alone = !groups.ok() || (*groups)[parts.group].workers.empty();
+  const absl::Status prepared = alone ? absl::OkStatus() : parts.targets.front()->Prepare(stopped);
+  if (!stopped()) monitor.TriedTarget(prepared);
+  return prepared.ok();
+}
+
 }  // namespace
 
 Result<Nothing> RunTrigger(Client& client, TriggerParts parts, GroupSettings& settings,
                            Monitor& monitor, const std::function<bool()>& stopped) {
-  while (!stopped()) {
-    const Result<bool> in_force = settings.Offer();
+  for (bool may_enter = false; !stopped();) {
+    Result<bool> in_force = may_enter ? true : MayEnterGroup(client, parts, monitor, stopped);
+    may_enter = in_force.ok() && *in_force;
+    if (may_enter) in_force = settings.Offer();
     if (in_force.code() == api::CONDITION_FAILED) continue;  // Another worker has just started.
     if (IsLasting(in_force.code())) return in_force.failure();
     if (!in_force.ok()) {

@@ -31,9 +31,10 @@ struct TriggerParts {
   std::vector<std::unique_ptr<Target>> targets;
 };
 
-// Waits until the worker's filters are the group's. Then it works until `stopped` returns true, the
-// group gets other filters, or a failure occurs that waiting cannot mend, such as a gap. At the end
-// it lets the running invocations end, saves the positions, and leaves the group.
+// Waits until the worker's filters are the group's, and beside other workers also until its target
+// has started. Then it works until `stopped` returns true, the group gets other filters, or a
+// failure occurs that waiting cannot mend, such as a gap. At the end it lets the running
+// invocations end, saves the positions, and leaves the group.
 Result<Nothing> RunTrigger(Client& client, TriggerParts parts, GroupSettings& settings,
                            Monitor& monitor, const std::function<bool()>& stopped);
 

@@ -180,13 +180,17 @@ mirror::SetReadOnly ReadOnlySwitch(Context& context, bool dry_run = false) {
 Exit RunMirror(const MirrorCall& call) {
   process::BeginService();
   process::LimitShutdown(std::chrono::seconds(60));
-  const mirror::Setup& setup = call.setup;
+  mirror::Setup setup = call.setup;
+  if (!call.arguments.metrics.empty()) {
+    setup.checked = [&](const absl::Status& status) { call.display.ShowAccess(status); };
+  }
   const auto metrics = [&] {
     return MirrorMetrics(setup.to_table, call.display.latest(),
                          setup.from->retries() + setup.to->retries());
   };
   const auto page = monitoring::ServeMetrics({call.arguments.metrics, metrics,
                                               [&] { return call.display.latest().trouble; },
+                                              [&] { return call.display.WhyUnready(); },
                                               [&] { return !call.display.latest().healthy(); }});
   if (!page.ok()) return EndMirrorCall(call, page.status());
   const absl::Status status = mirror::Run(setup, call.arguments.run);

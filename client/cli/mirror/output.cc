@@ -4,6 +4,7 @@
 
 #include <cmath>
 #include <cstdio>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
@@ -231,6 +232,20 @@ void MirrorDisplay::Show(const mirror::Report& report) {
   }
   std::fputs(("\r\033[K" + MirrorLine(report)).c_str(), stderr);
   has_line_ = true;
+}
+
+void MirrorDisplay::ShowAccess(const absl::Status& status) {
+  const std::lock_guard lock(mutex_);
+  const std::string why(status.message());
+  if (std::exchange(denied_, why) == why || !absl::IsPermissionDenied(status)) return;
+  ClearLocked();
+  PrintNote("warning: this process lacks a right: " + why);
+}
+
+std::string MirrorDisplay::WhyUnready() const {
+  const std::lock_guard lock(mutex_);
+  if (!denied_.empty()) return denied_;
+  return latest_.state == "starting" || latest_.state == "stopped" ? "it is " + latest_.state : "";
 }
 
 void MirrorDisplay::ShowComparing(uint64_t done, uint64_t total) {

@@ -28,8 +28,10 @@ class MirrorDisplay {
   void Note(const std::string& text);
   void Show(const mirror::Report& report);
   void ShowComparing(uint64_t done, uint64_t total);
+  void ShowAccess(const absl::Status& status);
   void Clear();
   mirror::Report latest() const;
+  std::string WhyUnready() const;
 
  private:
   void ClearLocked();
@@ -37,6 +39,7 @@ class MirrorDisplay {
   const bool quiet_;
   mutable std::mutex mutex_;
   mirror::Report latest_;
+  std::string denied_ = "it has not checked its rights yet";  // Empty: it has them all.
   std::optional<Progress> bar_;
   std::string bar_name_;
   bool has_line_ = false;

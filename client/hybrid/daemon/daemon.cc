@@ -109,6 +109,7 @@ Daemon::Daemon(DaemonOptions options, client::Client client, SqlCopier& copier,
 // The client's thread calls the projector, so the client has to end before the projector.
 Daemon::~Daemon() {
   housekeeping_.Stop();
+  fitness_.Stop();
   rounds_.Stop();
   consolidator_.reset();
   holder_.reset();
@@ -121,7 +122,7 @@ Daemon::~Daemon() {
 
 absl::Status Daemon::Run() {
   const absl::StatusOr<std::unique_ptr<monitoring::HttpServer>> page =
-      ServeStatusPage({options_.config.http.listen, counters_, waiting_, owed_, copier_});
+      ServeStatusPage({options_.config.http.listen, counters_, waiting_, owed_, copier_, fitness_});
   if (!page.ok()) return page.status();
   housekeeping_.Start([this](const std::stop_token& stop) { KeepHouse(stop); });
   rounds_.Use(options_.config.mappings);
@@ -169,6 +170,7 @@ bool Daemon::TakeChangedFile() {
   seeder_.Use(options_.config.mappings);
   rounds_.Use(options_.config.mappings);
   copier_.Use(options_.config.sql);
+  fitness_.Use(options_.config);
   if (consolidator_ != nullptr) StartConsolidator();
   return true;
 }
@@ -204,6 +206,7 @@ absl::Status Daemon::Obey(const absl::StatusOr<Admission::Verdict>& verdict) {
   if (!verdict.ok()) return verdict.status();
   holder_->Seek(verdict->admitted);
   counters_.outdated = !verdict->admitted && !verdict->stands_by;
+  if (verdict->stands_by) fitness_.NoteStandby();
   counters_.notices.Warn(
       "definition", verdict->warning.empty() ? Names() : Names{"this daemon " + verdict->warning});
   return absl::OkStatus();
@@ -230,6 +233,7 @@ absl::Status Daemon::WaitForLease() {
     }
     const auto now = std::chrono::steady_clock::now();
     const std::string other = holder_->other();
+    if (!other.empty() && other != name_) fitness_.NoteStandby();
     if (other.empty() || now - said < kSayEvery) continue;
     said = now;
     spdlog::info("stands_by pair={} active=\"{}\"", records_.pair(), other);
@@ -315,6 +319,7 @@ absl::Status Daemon::Follow() {
       return status;
   }
   followed_ = true;
+  fitness_.NoteStream();
   counters_.heard_us = NowUs();
   const uint32_t generation = start->record.generation;
   const Monitor monitor(postgres_, config.postgres.slot, server_started_, file_, mappings, waiting_,

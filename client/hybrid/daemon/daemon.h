@@ -17,6 +17,7 @@
 #include "absl/status/status.h"
 #include "client/client.h"
 #include "client/hybrid/daemon/config_watch.h"
+#include "client/hybrid/daemon/fitness.h"
 #include "client/hybrid/daemon/holder.h"
 #include "client/hybrid/daemon/rounds.h"
 #include "client/hybrid/daemon/wait_room.h"
@@ -97,6 +98,7 @@ class Daemon {
   bool followed_ = false;  // The first stream has begun: from now on errors are retried.
   bool set_back_ = false;  // As the last stream's Follower::set_back, until the record says it.
   ConfigWatch file_;
+  Fitness fitness_{options_.config, *client_, counters_};
   Worker housekeeping_;
 };
 

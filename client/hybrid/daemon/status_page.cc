@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/hybrid/daemon/fitness.h"
 #include "client/hybrid/daemon/wait_room.h"
 #include "client/hybrid/postgres/times.h"
 #include "client/hybrid/projector/health.h"
@@ -35,6 +36,21 @@ bool HasForeignHost(const StatusPage& page, const monitoring::HttpRequest& reque
   return !monitoring::HasOwnHost(request, path, page.address);
 }
 
+HttpAnswer AnswerOfReadiness(const std::string& why_not) {
+  return why_not.empty() ? PlainTextAnswer(200, "ok\n") : PlainTextAnswer(503, why_not + "\n");
+}
+
+std::string WhyDaemonIsUnready(const StatusPage& page) {
+  if (page.counters.outdated) return HealthOf(page.counters, NowUs()).words;
+  const std::string unfit = page.fitness.WhyUnready();
+  return unfit.empty() ? page.copier.WhyUnready() : unfit;
+}
+
+std::string TroubleBesideHealth(const StatusPage& page) {
+  const std::string untried = page.fitness.WhyUntried();
+  return untried.empty() ? page.copier.Trouble() : untried;
+}
+
 HttpAnswer AnswerOfStatusPage(const StatusPage& page, std::string_view path) {
   const Counters& counters = page.counters;
   if (path == "/metrics") {
@@ -44,16 +60,17 @@ HttpAnswer AnswerOfStatusPage(const StatusPage& page, std::string_view path) {
   if (path == "/healthz" || path == "/livez") {
     const Health health = HealthOf(counters, NowUs());
     const bool good = path == "/livez" ? health.alive : health.well;
-    const std::string trouble = path == "/healthz" && good ? page.copier.Trouble() : "";
+    const std::string trouble = path == "/healthz" && good ? TroubleBesideHealth(page) : "";
     if (!trouble.empty()) return PlainTextAnswer(503, trouble + "\n");
     return PlainTextAnswer(good ? 200 : 503, health.words + "\n");
   }
+  if (path == "/readyz") return AnswerOfReadiness(WhyDaemonIsUnready(page));
   if (path == "/changes") {
     const bool in_time = counters.streaming && StreamLagMs(counters, NowUs()) <= kChangesLagLimitMs;
     if (in_time) return PlainTextAnswer(200, counters.changes.Json());
     return PlainTextAnswer(503, "this daemon does not know the latest changes\n");
   }
-  return PlainTextAnswer(404, "there are /changes, /metrics, /healthz, /livez, /wait\n");
+  return PlainTextAnswer(404, "there are /changes, /metrics, /healthz, /livez, /readyz, /wait\n");
 }
 
 monitoring::HttpServer::Outcome RouteStatusRequest(const StatusPage& page,
@@ -78,8 +95,9 @@ HttpAnswer AnswerOfCopierPage(const std::string& address, const SqlCopier& copie
     return PlainTextAnswer(403, absl::StrCat(auth::kForeignHost, "\n"));
   }
   if (path == "/metrics") return PlainTextAnswer(200, copier.MetricsText());
+  if (path == "/readyz") return AnswerOfReadiness(copier.WhyUnready());
   if (path != "/healthz" && path != "/livez") {
-    return PlainTextAnswer(404, "without mappings there are /metrics, /healthz, /livez\n");
+    return PlainTextAnswer(404, "without mappings there are /metrics, /healthz, /livez, /readyz\n");
   }
   const std::string trouble = path == "/healthz" ? copier.Trouble() : "";
   return trouble.empty() ? PlainTextAnswer(200, "copies\n") : PlainTextAnswer(503, trouble + "\n");

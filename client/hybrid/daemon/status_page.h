@@ -1,5 +1,6 @@
-// The routes of the daemon's HTTP server: /metrics for Prometheus, and /healthz and /livez as
-// projector/health.h judges them. wait/last_commits.h describes /changes, and wait/request.h /wait.
+// The routes of the daemon's HTTP server: /metrics for Prometheus, /healthz and /livez as
+// projector/health.h judges them, and /readyz as fitness.h does. wait/last_commits.h describes
+// /changes, and wait/request.h /wait.
 // On loopback the page checks Host (partition/auth/host_check.h).
 //
 // Threads: the server's. Ownership: all that a page refers to outlives the server.
@@ -15,6 +16,7 @@
 
 namespace fastpath::hybrid {
 
+class Fitness;
 class OwedMetrics;
 class SqlCopier;
 class WaitRoom;
@@ -28,12 +30,13 @@ struct StatusPage {
   WaitRoom& waiting;
   const OwedMetrics& owed;
   const SqlCopier& copier;
+  Fitness& fitness;
 };
 
 // Serves the page until the server is destroyed. The server is null if the address is empty.
 // FailedPrecondition: it cannot listen.
 absl::StatusOr<std::unique_ptr<monitoring::HttpServer>> ServeStatusPage(const StatusPage& page);
-// The same for a file without mappings: /metrics, /healthz and /livez.
+// The same for a file without mappings: /metrics, /healthz, /livez and /readyz.
 absl::StatusOr<std::unique_ptr<monitoring::HttpServer>> ServeCopierPage(const std::string& address,
                                                                         const SqlCopier& copier);
 

@@ -197,11 +197,14 @@ class Checker {
 
   absl::StatusOr<Readiness> Run() {
     found_.server = absl::StrCat("PostgreSQL ", facts_.version_text, " at ", postgres_.where());
-    CheckVersion();
-    CheckLog();
-    CheckRoom();
+    const bool with_server = options_.running_pair_tolerates == nullptr;
+    if (with_server) {
+      CheckVersion();
+      CheckLog();
+      CheckRoom();
+    }
     CheckRole();
-    absl::Status status = CheckHazards();
+    absl::Status status = with_server ? CheckHazards() : absl::OkStatus();
     if (status.ok()) status = CheckFunctions();
     if (status.ok()) status = CheckSessionSettings(postgres_, found_);
     if (status.ok()) {

@@ -5,11 +5,13 @@
 // Threads: the connection's.
 #pragma once
 
+#include <functional>
 #include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
 #include "client/hybrid/mapping/pair_config.h"
+#include "client/hybrid/postgres/hazards.h"
 #include "client/hybrid/postgres/postgres.h"
 
 namespace fastpath::hybrid {
@@ -38,6 +40,9 @@ struct CheckOptions {
   std::vector<std::string> tables;
   PairConfig::Postgres pair;
   std::vector<Mapping> mappings;  // If there are any, their tables are the chosen ones.
+  // Set for a daemon of a pair that already runs. Then only its role and its mappings are checked,
+  // since such a pair merely warns of the rest.
+  std::function<bool(const Mapping&, const Hazard&)> running_pair_tolerates = nullptr;
 };
 
 absl::StatusOr<Readiness> CheckServer(Postgres& postgres, const CheckOptions& options);

@@ -134,7 +134,9 @@ class TableChecker {
       hazards = UseHazards(publication, family, UseOfAll(family));
     }
     const bool optional = !hazards.empty() && !IsNamed(table);
-    for (const Hazard& hazard : hazards) Add(hazard, rights.owner, optional);
+    for (const Hazard& hazard : hazards) {
+      if (!options_.running_pair_tolerates) Add(hazard, rights.owner, optional);  // Else by proof.
+    }
     const std::string role = Postgres::QuoteName(role_.name);
     if (!rights.reads) {
       Add({.what = absl::StrCat("the role ", role_.name, " may not read ", table.Shown()),
@@ -178,13 +180,17 @@ class TableChecker {
       const absl::StatusOr<Proof> proof =
           Prove(postgres_, mapping, PartOf(catalogue_, mapping), *types);
       if (!proof.ok()) return proof.status();
-      for (const Hazard& hazard : proof->hazards) Add(hazard, "", /*optional=*/false);
+      const auto& tolerates = options_.running_pair_tolerates;
+      for (const Hazard& hazard : proof->hazards) {
+        if (!tolerates || !tolerates(mapping, hazard)) Add(hazard, "", /*optional=*/false);
+      }
       if (proof->hazards.empty())
         found_.fine.push_back(absl::StrCat("mapping ", mapping.name, " fits"));
       if (!proof->rules) continue;
       bound.push_back(&rules.emplace_back(*proof->rules));
       NoteOtherEntities(rules.back(), found_.notes);
     }
+    if (options_.running_pair_tolerates) return absl::OkStatus();
     for (const Names& broken : {BrokenLimits(options_.mappings), BrokenLimits(bound)}) {
       for (const std::string& what : broken) Add({.what = what}, "", /*optional=*/false);
     }

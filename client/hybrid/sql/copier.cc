@@ -111,6 +111,10 @@ void SqlCopier::Saw(const SqlRound& round) {
   succeeded_at_ = Clock::now();
   current_at_ = succeeded_at_ - round.copies().age;
   rows_ += round.rows();
+  proven_ = proven_ || std::ranges::none_of(States(), [](const auto& copy) {
+              return copy.second == copy_state::kNew || copy.second == copy_state::kMissing ||
+                     copy.second == copy_state::kFailed;
+            });
 }
 
 void SqlCopier::Failed(const absl::Status& status) {
@@ -152,6 +156,13 @@ std::string SqlCopier::Trouble() const {
     }
   }
   return "";
+}
+
+std::string SqlCopier::WhyUnready() const {
+  const std::lock_guard lock(mutex_);
+  if (proven_ || !config_.present) return "";
+  if (!failure_.empty()) return "cannot renew the SQL copies: look at the log";
+  return "has not begun all SQL copies: see `fastpath-pair status`";
 }
 
 std::string SqlCopier::MetricsText() const {

@@ -29,6 +29,8 @@ class SqlCopier {
   void Use(const PairConfig::Sql& config);
   // Empty: all copies are live and current, or the file has no [sql].
   std::string Trouble() const;
+  // Empty: some round has found all tables of the file, or the file has no [sql].
+  std::string WhyUnready() const;
   std::string MetricsText() const;
   SqlNews News() const;
 
@@ -53,6 +55,7 @@ class SqlCopier {
   Clock::time_point current_at_ = Clock::now();   // The live copies' moment.
   Clock::time_point succeeded_at_ = Clock::now();
   std::string failure_;  // The last round's error.
+  bool proven_ = false;
   uint64_t rows_ = 0;
   uint64_t failures_ = 0;
 

@@ -143,6 +143,27 @@ class Commands(Clusters):
             self.check_items(ledger, self.new)
             self.assertEqual(mirror.status()["gaps"], 1)
 
+    def test_a_standby_is_ready_only_with_all_rights(self) -> None:
+        ledger, mirror = self.begin("standby", 5)
+        standby = Mirror("standby", self.old, self.new, self.folder)
+        for side, name in ((self.old, "FROM"), (self.new, "TO")):
+            standby.variables[f"FASTPATH_MIRROR_{name}_KEY_FILE"] = str(self.folder / f"standby_{name}.key")
+            side.cluster.fastpath("key", "create", "standby", "--manage=standby", "--read=fastpath_mirrors", "--write=fastpath_mirrors",
+                                  "--out", self.folder / f"standby_{name}.key")
+        with mirror.running():
+            mirror.await_following()
+            mirror.await_page("/readyz", 200)
+            with standby.running():
+                node.eventually("it notices", lambda: "lacks a right" in standby.said())
+                standby.await_page("/readyz", 503, f"Scan of standby at {self.old.url}")
+                self.old.cluster.fastpath("key", "limit", "standby", "--read=standby")
+                self.new.cluster.fastpath("key", "limit", "standby", "--read=*", "--write=fastpath_mirrors")
+                standby.await_page("/readyz", 503, "BatchWriteItem")
+                self.new.cluster.fastpath("key", "limit", "standby", "--read=*", "--write=*")
+                standby.await_page("/readyz", 200)
+                standby.await_page("/healthz", 503, "waits for the lease")
+        self.check_items(ledger, self.old, self.new)
+
     def test_a_refused_item_is_unhealthy_everywhere(self) -> None:
         ledger, mirror = self.begin("refused", 1)
         with mirror.running():

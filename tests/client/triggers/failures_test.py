@@ -339,6 +339,51 @@ class Webhooks(OneNode):
         self.assertEqual([post[1:] for post in self.posts[:3]], [(True, ["a"]), (True, ["a"]), (True, ["b"])])
 
 
+class Rollouts(OneNode):
+    groups = 2
+
+    def test_a_worker_with_a_wrong_target_takes_neither_shards_nor_the_filters(self) -> None:
+        working = self.start()
+        working.shows("200 ok", "/readyz")
+        place = self.here / "new"
+        place.mkdir()
+        (place / "broken").touch()
+        other_filter = ["--concurrency", "1", "--filter", '{"eventName":["INSERT"]}']
+        handler = self.launch(*other_filter, *runtime(place), cwd=place)
+        webhook = self.launch(*other_filter, "--url", f"http://127.0.0.1:{free_ports(1)}/", cwd=self.top, FASTPATH_WEBHOOK_SECRET=SECRET)
+        handler.shows("503 the handler has not started", "/readyz")
+        webhook.shows("503 the webhook has not been reached", "/readyz")
+        self.put(*"abcdefgh")
+        self.handles(*"abcdefgh")
+        self.assertEqual(working.health("/readyz"), "200 ok")
+        self.assertNotIn("joined the group", handler.log() + webhook.log())
+        (place / "broken").unlink()
+        handler.shows("200 ok", "/readyz")
+        working.shows("503 the group has a newer --filter", "/readyz")
+
+    def test_only_failures_before_the_first_success_make_a_worker_unready(self) -> None:
+        self.put("a", do="throw")
+        worker = self.start()
+        worker.shows("503 all deliveries of this worker have failed", "/readyz")
+        self.mend()
+        worker.shows("200 ok", "/readyz")
+        (self.here / "mended").unlink()
+        self.put("b", do="throw")
+        worker.shows("fails")
+        self.assertEqual(worker.health("/readyz"), "200 ok")
+
+    def test_a_key_that_may_not_read_the_stream(self) -> None:
+        self.start().shows("200 ok", "/readyz")
+        key = self.here / "blind.key"
+        self.node.fastpath("key", "create", self.table, "--read", "fastpath_streams", "--write", "*", "--manage", "*", "--out", key)
+        worker = self.launch("--concurrency", "1", *runtime(self.here), cwd=None, FASTPATH_KEY_FILE=str(key))
+
+        def has_ended_unready() -> bool:
+            self.assertNotIn("200", worker.health("/readyz")[:3])
+            return worker.process.poll() is not None
+        eventually("the worker ends", has_ended_unready)
+
+
 class Mistakes(OneNode):
     def test_wrong_options_are_refused_before_the_group_exists(self) -> None:
         url: list[Any] = ["--url", "http://127.0.0.1:1"]

@@ -73,13 +73,13 @@ class Worker:
         eventually(lambda: f"the worker says {words!r}:\n{self.log()}", lambda: words in self.log() or self.process.poll() is not None)
         assert words in self.log(), self.log()
 
-    def health(self) -> str:
+    def health(self, path: str = "/healthz") -> str:
         with contextlib.suppress(OSError):
-            return "{} {}".format(*ask(self.port, "/healthz")).strip()
+            return "{} {}".format(*ask(self.port, path)).strip()
         return ""
 
-    def shows(self, words: str) -> None:
-        eventually(lambda: f"the health is {words!r}, but {self.health()!r}:\n{self.log()}", lambda: words in self.health())
+    def shows(self, words: str, path: str = "/healthz") -> None:
+        eventually(lambda: f"{path} is {words!r}, but {self.health(path)!r}:\n{self.log()}", lambda: words in self.health(path))
 
     def metric(self, name: str, outcome: str = "") -> float:
         found = re.search(rf'^fastpath_trigger_{name}{{.*{outcome}"}} (.*)', ask(self.port, "/metrics")[1], re.M)
