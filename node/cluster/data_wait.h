@@ -36,7 +36,7 @@ class DataWait {
     std::optional<api::GroupDescriptor> members;  // As the leader has confirmed them.
     raft::Index commit = 0;                       // The leader's, after `asked_at`. 0: unknown.
     Micros asked_at = 0;
-    Micros due = 0;                 // Of the next question.
+    Micros due = 0;                 // When the next question may be sent.
     raft::ReplicaId caught_up = 0;  // This replica has reached `commit` in time.
   };
 
@@ -58,7 +58,7 @@ class DataWait {
   // Once the node has been ready: the groups without a leader whose data it lacked.
   std::optional<std::set<raft::GroupId>> owed_;
   size_t asking_ = 0;
-  size_t voters_ = 0;  // Of all groups, at the last tick.
+  size_t voters_ = 0;  // The sum over all groups, at the last tick.
   Micros grows_until_ = 0;
   std::optional<Micros> next_log_;
   Lifetime lifetime_;

@@ -128,10 +128,11 @@ class Readiness(Pods):
         self.assert_has_items(pods[0])
         self.assertEqual(pods[0].status()["cluster_id"], cluster)
 
+    @effort.only_long
     def test_a_pod_that_cannot_take_the_lost_replicas_stays_unready_but_no_survivor(self):
         pods = self.begin(self.site(1), "--strict-zones", "--zone=z{}")
         pods[2].lose_volume()
-        for _ in range(effort.amount(1, 2)):
+        for _ in range(2):
             pods[2].start("--strict-zones", "--zone=z0").says("has not replaced the lost replica")
             self.assertEqual(ask(pods[2].ports["gateway"], "/readyz")[0], 503)
             pods[2].kill()

@@ -86,7 +86,7 @@ absl::Status TryRights(client::Client& client, const std::string& name) {
   return RightOf(client.Scan(name, one).Wait(), "read the table " + name);
 }
 
-absl::Status CheckTarget(Postgres& postgres, client::Client& client, const Mapping& mapping) {
+absl::Status CheckMappedTable(Postgres& postgres, client::Client& client, const Mapping& mapping) {
   const std::string& name = mapping.into;
   if (absl::Status allowed = TryRights(client, name); !allowed.ok()) return allowed;
   const client::Result<api::Table> table = client.DescribeTable(name, kFitnessCallLimit).Wait();
@@ -168,7 +168,7 @@ absl::Status Fitness::Check(const PairConfig& config, const std::stop_token& sto
   if (!projected.mappings.empty()) status = CheckRoleAndTables(*postgres, records, projected);
   if (status.ok() && !counters_.streaming) status = TryReplicationLink(options);
   for (const Mapping& mapping : projected.mappings) {
-    if (status.ok()) status = CheckTarget(*postgres, client_, mapping);
+    if (status.ok()) status = CheckMappedTable(*postgres, client_, mapping);
   }
   if (!status.ok() || !counters_.active || counters_.mappings_stopped == 0) return status;
   return absl::FailedPreconditionError("a mapping is stopped; see `fastpath-pair status`");
