@@ -137,7 +137,7 @@ export function deleteMatches(scope) {
       }),
     });
     form.append(el("div.heading", el("h2", "Delete matches")), el("div.fields", subjectOf(scope), status,
-      quiet("Items that change meanwhile stay. Cancel stops it. You can undo it until you reload or close this tab.")), problem,
+      quiet("An item stays if one of its values changes first. Cancel stops it. Undo works until you reload or close this tab.")), problem,
     el("footer.end", button("Cancel", close), confirm));
     queueMicrotask(() => collect(scope, status, DELETED_LIMIT).then((found) => {
       if (!found) return;
