@@ -19,7 +19,8 @@ test("the daily work", async () => {
   page.on("dialog", (dialog) => dialog.type() === "beforeunload" || wrong.push(dialog));
   page.on("console", (message) => /Content Security Policy|Trusted/.test(message.text()) && wrong.push(message.text()));
   await signIn(readFileSync(process.env.FASTPATH_KEY_FILE, "utf8"));
-  const steps = { ...tableSteps, ...itemSteps, ...searchSteps, ...keyboardSteps, ...matchSteps, ...pairSteps, ...rightsSteps };
+  // A keyboard step asks to close the tab. After that, Playwright answers no call that a step intercepts.
+  const steps = { ...tableSteps, ...itemSteps, ...searchSteps, ...matchSteps, ...keyboardSteps, ...pairSteps, ...rightsSteps };
   for (const [name, step] of Object.entries(steps)) {
     console.log(name);
     await step().catch(async (error) => assert.fail(`${error.stack}\n${wrong}\n${(await page.innerText("body")).slice(0, 4000)}`));
