@@ -30,10 +30,11 @@ target_link_libraries(fastpath_node_core PUBLIC fastpath_partition fastpath_stor
 find_package(simdjson REQUIRED)
 find_package(OpenSSL REQUIRED COMPONENTS Crypto)
 find_package(ZLIB REQUIRED)
+pkg_check_modules(libdeflate REQUIRED IMPORTED_TARGET libdeflate)
 file(GLOB_RECURSE gateway CONFIGURE_DEPENDS gateway/*.cc)
 add_library(fastpath_gateway STATIC ${gateway})
 target_link_libraries(fastpath_gateway PUBLIC fastpath_backup fastpath_partiql
-                      PRIVATE fastpath_attention fastpath_partition OpenSSL::Crypto ZLIB::ZLIB)
+                      PRIVATE fastpath_attention fastpath_partition OpenSSL::Crypto ZLIB::ZLIB PkgConfig::libdeflate)
 fastpath_above_model(fastpath_gateway)
 
 # The console's page, as string literals.

@@ -1,6 +1,7 @@
 // Writes encoded items and keys as DynamoDB's JSON. Pure; thread-safe.
 #pragma once
 
+#include <string>
 #include <string_view>
 
 #include "partition/api.pb.h"
@@ -8,7 +9,10 @@
 
 namespace fastpath::client::formats {
 
-// A valid encoded item. Writes the object.
+// Checks the item as model::ValidateItem does, and appends its object in the same pass. If the item
+// is damaged, it returns false, and leaves a part of the object in `out`.
+[[nodiscard]] bool AppendItem(std::string& out, std::string_view encoded);
+// Writes the object without line breaks. A damaged item stops the process.
 void WriteItem(model::JsonWriter& json, std::string_view encoded);
 // A key from a server, with its table's attribute names.
 void WriteKey(model::JsonWriter& json, const api::Key& key, const api::Table& table);

@@ -11,7 +11,7 @@ namespace {
 
 constexpr size_t kFirstJsonBytes = 500;  // Saves five reallocations.
 
-void AppendEscaped(std::string& out, char c) {
+void AppendEscape(std::string& out, char c) {
   constexpr std::string_view kNamed = "\"\\\n\r\t";
   if (const size_t named = kNamed.find(c); named != std::string_view::npos) {
     out.append({'\\', "\"\\nrt"[named]});
@@ -22,16 +22,9 @@ void AppendEscaped(std::string& out, char c) {
   out += escaped;
 }
 
-// Most texts need no escape, so they are copied in one piece.
 void AppendQuoted(std::string& out, std::string_view text) {
   out += '"';
-  while (!text.empty()) {
-    const size_t plain = BytesWithoutEscape(text);
-    out.append(text.substr(0, plain));
-    if (plain == text.size()) break;
-    AppendEscaped(out, text[plain]);
-    text.remove_prefix(plain + 1);
-  }
+  AppendEscaped(out, text);
   out += '"';
 }
 
@@ -55,6 +48,17 @@ bool IsLossy(const Value& value) {
 }
 
 }  // namespace
+
+// Most texts need no escape, so they are copied in one piece.
+void AppendEscaped(std::string& out, std::string_view text) {
+  while (!text.empty()) {
+    const size_t plain = BytesWithoutEscape(text);
+    out.append(text.substr(0, plain));
+    if (plain == text.size()) break;
+    AppendEscape(out, text[plain]);
+    text.remove_prefix(plain + 1);
+  }
+}
 
 std::string Lossy(const AttributeMap& item) {
   for (const auto& [name, value] : item) {

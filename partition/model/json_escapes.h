@@ -1,9 +1,10 @@
-// Finds the bytes that a JSON string must escape. Thread-safe: no state.
+// Finds the bytes that a JSON string must escape, and escapes them. Thread-safe: no state.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
+#include <string>
 #include <string_view>
 
 namespace fastpath::model {
@@ -30,5 +31,8 @@ inline size_t BytesWithoutEscape(std::string_view text) {
   while (at < text.size() && !NeedsEscape(text[at])) ++at;
   return at;
 }
+
+// Appends the text without quotes around it.
+void AppendEscaped(std::string& out, std::string_view text);
 
 }  // namespace fastpath::model

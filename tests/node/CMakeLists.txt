@@ -15,7 +15,7 @@ fastpath_test(node_gateway_http http_stream_test.cc signature_test.cc)
 fastpath_test(node_gateway_server gateway_server_test.cc backup_threads_test.cc turn_executor_test.cc)
 fastpath_test(node_gateway gateway/shape_test.cc gateway/translation_test.cc gateway/legacy_test.cc
               gateway/tables_test.cc gateway/indexes_test.cc gateway/messages_test.cc gateway/replicas_test.cc
-              gateway/threads_test.cc gateway/slices_test.cc gateway/bundles_test.cc)
+              gateway/threads_test.cc gateway/slices_test.cc gateway/bundles_test.cc gateway/answers_test.cc)
 
 # It replaces operator new, so it is a program of its own.
 fastpath_test_program(gateway_memory_tests 0 fastpath_gateway client_test_sim)

@@ -1,5 +1,6 @@
 #include "node/gateway/http/compression.h"
 
+#include <libdeflate.h>
 #include <zlib.h>
 
 #include <algorithm>
@@ -130,8 +131,10 @@ bool BodyEncoder::Compress(std::string& body) {
   return last;
 }
 
+// Unlike zlib, libdeflate uses the processor's vector instructions. For a null pointer it returns
+// 0.
 uint32_t Crc32(std::string_view bytes, uint32_t before) {
-  return static_cast<uint32_t>(::crc32_z(before, Bytes(bytes.data()), bytes.size()));
+  return bytes.empty() ? before : libdeflate_crc32(before, bytes.data(), bytes.size());
 }
 
 }  // namespace fastpath::node::gateway

@@ -10,6 +10,7 @@
 #include "node/gateway/items/results.h"
 #include "node/gateway/items/write_checks.h"
 #include "node/gateway/wire/values.h"
+#include "partition/model/check.h"
 #include "partition/model/codec.h"
 
 namespace fastpath::node::gateway {
@@ -105,6 +106,20 @@ void AddVersion(api::GetResult& result) {
   if (!item.ok()) return;
   item->Set(kVersionAttribute, model::Value::Num(static_cast<int64_t>(result.version())));
   result.set_item(model::EncodeItem(*item));
+}
+
+std::string BodyOfGet(const api::GetResult& result, WantsCapacity wants) {
+  if (result.found() && !result.has_capacity()) {  // The usual answer needs only one buffer.
+    std::string body = R"({"Item":)";
+    FASTPATH_MODEL_CHECK(client::formats::AppendItem(body, result.item()));
+    body += '}';
+    return body;
+  }
+  model::JsonWriter json;
+  json.BeginObject();
+  if (result.found()) WriteItem(json.Name("Item"), result.item());
+  if (result.has_capacity()) WriteCapacity(json, result.capacity(), wants);
+  return json.EndObject().Take();
 }
 
 }  // namespace
@@ -232,15 +247,8 @@ absl::Status GetItem(Call& call) {
   call.Send(std::move(request), Target::Key(), [wants, version](Answer&& answer) {
     if (answer.outcome != Outcome::kOk) return Render(ErrorOf(answer));
     api::GetResult& result = *answer.reply.mutable_get();
-    model::JsonWriter json;
-    json.BeginObject();
-    if (result.found()) {
-      if (version) AddVersion(result);
-      json.Name("Item");
-      WriteItem(json, result.item());
-    }
-    if (result.has_capacity()) WriteCapacity(json, result.capacity(), wants);
-    return Json(json.EndObject().Take());
+    if (result.found() && version) AddVersion(result);
+    return Json(BodyOfGet(result, wants));
   });
   return absl::OkStatus();
 }
