@@ -9,10 +9,11 @@ add_executable(fastpath-fsync-rate micro/fsync_rate.cc)
 
 add_executable(fastpath-bench generator/main.cc generator/fastpath_target.cc generator/delivery_target.cc
                generator/lane_threads.cc generator/gateway_target.cc generator/sdk_callers.cc generator/table_check.cc
-               peers/epoll.cc)
+               generator/gateway_socket.cc peers/epoll.cc)
 fastpath_above_model(fastpath-bench)
 set_target_properties(fastpath-bench PROPERTIES EXCLUDE_FROM_ALL OFF) # Users and tests run it.
-target_link_libraries(fastpath-bench PRIVATE fastpath_bench_parts fastpath_client)
+find_package(OpenSSL 3 REQUIRED)
+target_link_libraries(fastpath-bench PRIVATE fastpath_bench_parts fastpath_client OpenSSL::SSL)
 
 add_executable(fastpath-touch micro/touch.cc)
 target_link_libraries(fastpath-touch PRIVATE fastpath_bench_parts fastpath_client)

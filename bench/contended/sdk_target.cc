@@ -26,7 +26,9 @@ constexpr char kGetBothJson[] =
 class SdkTarget : public SdkCallers {
  public:
   SdkTarget(const FastpathWay& way, Deal deal, size_t lanes)
-      : SdkCallers(way.gateway_port, way.keys_file, lanes), deal_(deal), hot_last_(way.hot_last) {}
+      : SdkCallers({way.gateway_port, way.keys_file}, lanes),
+        deal_(deal),
+        hot_last_(way.hot_last) {}
 
   void Begin(size_t lane, const Operation& operation) override {
     const std::string hot = KeyName(operation.key);

@@ -158,6 +158,10 @@ absl::Status CreateTable(client::Client& client, const std::string& name,
   table.set_name(name);
   table.mutable_partition_key()->set_name(kKeyName);
   table.mutable_partition_key()->set_type(api::S);
+  if (options.sort_key) {
+    table.mutable_sort_key()->set_name("s");
+    table.mutable_sort_key()->set_type(api::S);
+  }
   for (size_t i = 1; i <= indexes; ++i) {
     api::Index& index = *table.add_indexes();
     index = client::GlobalIndex(IndexName(i), IndexAttribute(i), api::S);

@@ -37,6 +37,8 @@ struct FastpathOptions {
   bool tokens = false;  // Each transaction has its own token, as with an AWS SDK.
   ReadBy read_by = ReadBy::kGet;
   std::string table = "bench";
+  bool sort_key = false;           // A new table gets the sort key "s". Only for MakeGateway.
+  size_t texts = 0;                // Likewise: the value is split into the texts "t1" and so on.
   size_t indexes = 0;              // Global: "by_g1" on the attribute "g1", and so on.
   bool keys_only_indexes = false;  // Otherwise they hold whole items.
   bool async_indexes = false;

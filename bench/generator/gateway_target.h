@@ -1,17 +1,16 @@
-// Fastpath through DynamoDB's API: PutItem, and GetItem or a Query of one item. The table has a
-// sort key, and a query asks for its prefix, as in a single-table design.
+// Fastpath through DynamoDB's API. The table has a sort key, and a query asks for its prefix, as in
+// a single-table design.
 #pragma once
 
-#include <cstdint>
-#include <string>
+#include <memory>
 
 #include "bench/generator/fastpath_target.h"
+#include "bench/generator/sdk_callers.h"
 
 namespace fastpath::bench {
 
-// `port` and `keys_file` are those of SdkCallers. The C++ client creates the table.
-absl::StatusOr<std::unique_ptr<Target>> MakeGateway(const FastpathOptions& options, uint16_t port,
-                                                    const std::string& keys_file, size_t lanes,
-                                                    bool create);
+// The C++ client creates the table.
+absl::StatusOr<std::unique_ptr<Target>> MakeGateway(FastpathOptions options, const SdkOptions& sdk,
+                                                    size_t lanes, bool create);
 
 }  // namespace fastpath::bench

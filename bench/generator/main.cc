@@ -47,10 +47,13 @@ Puts a load on a Fastpath cluster: writes of whole items, counters, transactions
   --index-attributes N items have g1 to gN, even if the table has no such indexes
   --index-keys K       kept, or changed: each put gives them new values (default kept)
   --gateway PORT       call DynamoDB's API on this port of 127.0.0.1 as boto3 does, with a
-                       connection for each lane: PutItem, and GetItem or Query. The table has
-                       a sort key. Of the options above, only --endpoints, --eventual, --read,
-                       --table and --overwrite count
+                       connection for each lane. The table has a sort key. --work is put,
+                       put-if, count or transact; a transaction counts in one item, puts
+                       another, and retries no conflict
   --gateway-keys FILE  the first access key in FILE signs those calls
+  --gateway-ca FILE    they use TLS, and trust this authority (default: no TLS)
+  --gateway-bundle N   N lanes share a connection, and send bundles (default 1: single calls)
+  --gateway-texts N    an item's value is split into N texts (default 0: one binary value)
 )";
 
 void AddIndexOptions(fastpath::bench::Program& program, fastpath::bench::FastpathOptions& target) {
@@ -77,6 +80,22 @@ void AddIndexOptions(fastpath::bench::Program& program, fastpath::bench::Fastpat
   };
 }
 
+void AddGatewayOptions(fastpath::bench::Program& program, fastpath::bench::SdkOptions& sdk,
+                       size_t& texts) {
+  using namespace fastpath::bench;
+  program.options["--gateway"] = [&](const std::string& text) {
+    sdk.port = static_cast<uint16_t>(Number("--gateway", text, 1, 65'535));
+  };
+  program.options["--gateway-keys"] = [&](const std::string& text) { sdk.keys_file = text; };
+  program.options["--gateway-ca"] = [&](const std::string& text) { sdk.ca_file = text; };
+  program.options["--gateway-bundle"] = [&](const std::string& text) {
+    sdk.bundle_calls = Number("--gateway-bundle", text, 1, 128);
+  };
+  program.options["--gateway-texts"] = [&](const std::string& text) {
+    texts = Number("--gateway-texts", text, 0, 1000);
+  };
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -84,8 +103,7 @@ int main(int argc, char** argv) {
   FastpathOptions fastpath;
   bool deliver = false, may_write = false;
   std::vector<std::string> deliver_in;
-  uint16_t gateway_port = 0;
-  std::string gateway_keys;
+  SdkOptions sdk;
   Program program;
   program.usage = kUsage;
   program.options = {
@@ -120,18 +138,14 @@ int main(int argc, char** argv) {
       {"--tokens", [&](const std::string& text) { fastpath.tokens = YesOrNo("--tokens", text); }},
       {"--table", [&](const std::string& text) { fastpath.table = text; }},
       {"--overwrite", [&](const std::string& text) { may_write = YesOrNo("--overwrite", text); }},
-      {"--gateway",
-       [&](const std::string& text) {
-         gateway_port = static_cast<uint16_t>(Number("--gateway", text, 1, 65'535));
-       }},
-      {"--gateway-keys", [&](const std::string& text) { gateway_keys = text; }},
   };
   AddIndexOptions(program, fastpath);
+  AddGatewayOptions(program, sdk, fastpath.texts);
   program.make = [&](size_t lanes, bool create) -> absl::StatusOr<std::unique_ptr<Target>> {
     if (!std::exchange(may_write, true)) {
       if (absl::Status own = CheckOwnTables(fastpath); !own.ok()) return own;
     }
-    if (gateway_port != 0) return MakeGateway(fastpath, gateway_port, gateway_keys, lanes, create);
+    if (sdk.port != 0) return MakeGateway(fastpath, sdk, lanes, create);
     return deliver && !create ? MakeDelivery(fastpath, deliver_in)
                               : MakeFastpath(fastpath, lanes, create);
   };

@@ -1,20 +1,19 @@
 #include "bench/generator/sdk_callers.h"
 
-#include <netinet/in.h>
-#include <netinet/tcp.h>
-#include <sys/epoll.h>
-#include <sys/socket.h>
-#include <unistd.h>
-
 #include <ctime>
 #include <deque>
 #include <fstream>
 #include <optional>
 #include <random>
+#include <string>
+#include <utility>
+#include <vector>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "bench/generator/gateway_socket.h"
 #include "bench/generator/keys.h"
 #include "bench/generator/program.h"
 #include "bench/peers/epoll.h"
@@ -64,108 +63,110 @@ class Signer {
   std::optional<auth::HmacKey> key_;  // The signing key for key_date_.
 };
 
+// The contents of these chunks, once the last one has arrived. No line of a bundle's answer has a
+// carriage return, so the chunks' sizes are not needed.
+std::optional<std::string> JoinedChunks(absl::string_view chunks) {
+  if (!absl::EndsWith(chunks, "\r\n0\r\n\r\n")) return std::nullopt;
+  const std::vector<absl::string_view> parts = absl::StrSplit(chunks, "\r\n");
+  std::string body;
+  for (size_t i = 1; i < parts.size(); i += 2) absl::StrAppend(&body, parts[i]);
+  return body;
+}
+
 // The body of an HTTP answer, once all of it has arrived.
 std::optional<std::string> WholeBody(const std::string& answer) {
   constexpr std::string_view kLength = "\r\ncontent-length:";
   const size_t head_bytes = answer.find("\r\n\r\n");
   if (head_bytes == std::string::npos) return std::nullopt;
   const std::string head = absl::AsciiStrToLower(answer.substr(0, head_bytes));
+  const absl::string_view body = absl::string_view(answer).substr(head_bytes + 4);
+  if (absl::StrContains(head, "\r\ntransfer-encoding: chunked")) return JoinedChunks(body);
   const size_t length_at = head.find(kLength);
   if (length_at == std::string::npos) Die("an answer has no length: " + head);
-  std::string body = answer.substr(head_bytes + 4);
   if (body.size() < std::stoul(head.substr(length_at + kLength.size()))) return std::nullopt;
-  return body;
+  return std::string(body);
 }
 
-// Follows client/RETRIES.md "With an SDK".
-Ending EndingOfAnswer(const std::string& answer) {
-  const auto status = [&](const char* code) {
-    return absl::StartsWith(answer, absl::StrCat("HTTP/1.1 ", code));
-  };
-  const auto names = [&](const char* error) { return absl::StrContains(answer, error); };
-  if (status("200")) return Ending::kOk;
-  if (status("500") || names("TransactionInProgress")) return Ending::kUnknown;
+// Follows client/RETRIES.md "With an SDK". The status is the second word of an HTTP answer, and of
+// a bundle's line.
+Ending EndingOfAnswer(absl::string_view answer, const std::string& wanted) {
+  const absl::string_view status = answer.substr(answer.find(' ') + 1, 3);
+  const auto names = [&](absl::string_view text) { return absl::StrContains(answer, text); };
+  if (status == "200") return names(wanted) ? Ending::kOk : Ending::kMissing;
+  if (status == "500" || names("TransactionInProgress")) return Ending::kUnknown;
   if (names("TransactionConflict")) return Ending::kConflict;
-  if (status("503") || names("Throttling") || names("NotFresh")) return Ending::kRefused;
-  Die("a call was refused: " + answer);
+  if (status == "503" || names("Throttling") || names("NotFresh")) return Ending::kRefused;
+  Die(absl::StrCat("a call was refused: ", answer));
 }
 
-// Connects when it is needed, also after the gateway has closed it.
-class HttpConnection : public Epoll::Handler {
- public:
-  HttpConnection(Epoll& epoll, Listener*& listener, size_t lane, uint16_t port)
-      : epoll_(epoll), listener_(listener), lane_(lane), port_(port) {}
-  ~HttpConnection() override { Close(); }
-  HttpConnection(const HttpConnection&) = delete;
-  HttpConnection& operator=(const HttpConnection&) = delete;
+struct LaneCall {
+  size_t lane = 0;
+  std::string wanted;
+};
 
-  // The socket blocks, but always has room for one small request. Ready reports a failure.
-  void Send(const std::string& request, std::string_view wanted) {
-    wanted_ = wanted;
-    if (socket_ < 0) Open();
-    waits_ = true;
-    if (send(socket_, request.data(), request.size(), MSG_NOSIGNAL) != std::ssize(request)) {
-      shutdown(socket_, SHUT_RDWR);
-    }
+// Has at most one request in flight: a single call, or a bundle.
+class HttpConnection : public GatewaySocket {
+ public:
+  HttpConnection(Epoll& epoll, const GatewayAddress& address, Listener*& listener)
+      : GatewaySocket(epoll, address), listener_(listener) {}
+
+  void SendAlone(LaneCall call, const std::string& request) {
+    sent_.push_back(std::move(call));
+    Send(request);
+  }
+
+  void Gather(LaneCall call, const std::string& line) {
+    gathered_.push_back(std::move(call));
+    lines_ += line;
+  }
+
+  void SendGathered(Signer& signer) {
+    if (gathered_.empty() || !sent_.empty()) return;
+    sent_.swap(gathered_);
+    bundled_ = true;
+    Send(signer.Request("FastpathBundle", std::exchange(lines_, {}), "-"));
   }
 
   void Ready(uint32_t /*events*/) override {
-    char buffer[4096];
-    const ssize_t bytes = recv(socket_, buffer, sizeof buffer, 0);
-    if (bytes <= 0) {
-      Close();
-      if (waits_) End(Ending::kUnknown, "the gateway closed the connection");
+    const bool open = Receive(answer_);
+    const auto body = WholeBody(answer_);
+    if (open && !body) return;
+    const std::string answer = std::exchange(answer_, {});
+    const std::vector<LaneCall> calls = std::exchange(sent_, {});
+    if (body && bundled_ && answer.starts_with("HTTP/1.1 200")) {
+      for (const absl::string_view line : absl::StrSplit(*body, '\n', absl::SkipEmpty())) {
+        End(calls.at(std::stoul(std::string(line.substr(0, 3)))), line, line);
+      }
       return;
     }
-    answer_.append(buffer, static_cast<size_t>(bytes));
-    const auto body = WholeBody(answer_);
-    if (!body) return;
-    const Ending ending = EndingOfAnswer(answer_);
-    if (ending != Ending::kOk) return End(ending, *body);
-    End(absl::StrContains(*body, wanted_) ? Ending::kOk : Ending::kMissing, "");
+    for (const LaneCall& call : calls) {
+      body ? End(call, answer, *body)
+           : listener_->Ended(call.lane, Ending::kUnknown, "the gateway closed the connection");
+    }
   }
 
  private:
-  void Open() {
-    sockaddr_in address{};
-    address.sin_family = AF_INET;
-    address.sin_port = htons(port_);
-    address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-    socket_ = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    if (connect(socket_, reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0) {
-      Die(absl::StrCat("cannot connect to the gateway on port ", port_));
-    }
-    const int on = 1;
-    setsockopt(socket_, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-    epoll_.Add(socket_, EPOLLIN, this);
+  void End(const LaneCall& call, absl::string_view answer, absl::string_view why) {
+    const Ending ending = EndingOfAnswer(answer, call.wanted);
+    if (ending == Ending::kOk || ending == Ending::kMissing) why = "";
+    listener_->Ended(call.lane, ending, {why.data(), why.size()});
   }
 
-  void Close() {
-    if (socket_ >= 0) close(std::exchange(socket_, -1));
-  }
-
-  void End(Ending ending, std::string_view why) {
-    waits_ = false;
-    answer_.clear();
-    listener_->Ended(lane_, ending, why);
-  }
-
-  Epoll& epoll_;
   Listener*& listener_;
-  const size_t lane_;
-  const uint16_t port_;
-  int socket_ = -1;
-  bool waits_ = false;
-  std::string wanted_;
+  std::vector<LaneCall> sent_, gathered_;
+  std::string lines_;  // Those of gathered_.
+  bool bundled_ = false;
   std::string answer_;
 };
 
 }  // namespace
 
 struct SdkCallers::Impl {
-  Impl(uint16_t port, const std::string& keys_file) : signer(port, keys_file) {}
+  explicit Impl(const SdkOptions& options)
+      : signer(options.port, options.keys_file), bundle_calls(options.bundle_calls) {}
 
   Signer signer;
+  const size_t bundle_calls;
   // The nodes still remember the ids and tokens of earlier runs.
   uint64_t next_uuid = uint64_t{std::random_device()()} << 32;
   Epoll epoll;
@@ -173,21 +174,35 @@ struct SdkCallers::Impl {
   std::deque<HttpConnection> connections;
 };
 
-SdkCallers::SdkCallers(uint16_t port, const std::string& keys_file, size_t lanes)
-    : impl_(std::make_unique<Impl>(port, keys_file)) {
-  for (size_t lane = 0; lane < lanes; ++lane) {
-    impl_->connections.emplace_back(impl_->epoll, impl_->listener, lane, port);
+SdkCallers::SdkCallers(const SdkOptions& options, size_t lanes)
+    : impl_(std::make_unique<Impl>(options)) {
+  const GatewayAddress address(options.port, options.ca_file);
+  for (size_t lane = 0; lane < lanes; lane += options.bundle_calls) {
+    impl_->connections.emplace_back(impl_->epoll, address, impl_->listener);
   }
 }
 
 SdkCallers::~SdkCallers() = default;
 
 void SdkCallers::Listen(Listener* listener) { impl_->listener = listener; }
-void SdkCallers::Poll(Clock::time_point until) { impl_->epoll.Poll(until); }
+
+void SdkCallers::Poll(Clock::time_point until) {
+  if (impl_->bundle_calls > 1) {
+    for (HttpConnection& connection : impl_->connections) connection.SendGathered(impl_->signer);
+  }
+  impl_->epoll.Poll(until);
+}
 
 void SdkCallers::Call(size_t lane, std::string_view operation, const std::string& body,
                       std::string_view wanted) {
-  impl_->connections[lane].Send(impl_->signer.Request(operation, body, NewUuid()), wanted);
+  HttpConnection& connection = impl_->connections[lane / impl_->bundle_calls];
+  LaneCall call{lane, std::string(wanted)};
+  if (impl_->bundle_calls > 1) {
+    connection.Gather(std::move(call),
+                      absl::StrCat(std::string(operation), " ", NewUuid(), " 1 - ", body, "\n"));
+  } else {
+    connection.SendAlone(std::move(call), impl_->signer.Request(operation, body, NewUuid()));
+  }
 }
 
 std::string SdkCallers::NewUuid() { return UuidOf(impl_->next_uuid++); }

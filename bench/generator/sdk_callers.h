@@ -1,6 +1,6 @@
-// The base of targets that call DynamoDB's API. Each lane has a keep-alive connection, and all are
-// in one epoll loop. Each call is signed and has boto3's headers, with an invocation id. The
-// program ends if the gateway refuses a call as invalid.
+// The base of targets that call DynamoDB's API. The lanes have keep-alive connections, which are
+// all in one epoll loop. Each request is signed and has boto3's headers, and each call has an
+// invocation id. The program ends if the gateway refuses a call as invalid.
 //
 // Threads: the one that polls.
 #pragma once
@@ -14,10 +14,17 @@
 
 namespace fastpath::bench {
 
+struct SdkOptions {
+  uint16_t port = 0;      // On 127.0.0.1.
+  std::string keys_file;  // Its first key signs the calls.
+  std::string ca_file;    // Empty: no TLS.
+  // So many lanes share a connection. If they are several, their calls travel in bundles.
+  size_t bundle_calls = 1;
+};
+
 class SdkCallers : public Target {
  public:
-  // `port` is on 127.0.0.1. The first key in `keys_file` signs the calls.
-  SdkCallers(uint16_t port, const std::string& keys_file, size_t lanes);
+  SdkCallers(const SdkOptions& options, size_t lanes);
   ~SdkCallers() override;
 
   void Listen(Listener* listener) override;

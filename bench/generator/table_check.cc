@@ -27,9 +27,9 @@ bool IsGenerated(std::string_view name, const client::Value& value) {
   if (name == "v") return value.is(model::Type::kBinary);
   if (name == "n") return value.is(model::Type::kNumber);
   if (name == "sent" || name == "run" || name == "lane") return true;  // For --work deliver.
-  const bool index_key = name.size() > 1 && name[0] == 'g' &&
-                         name.find_first_not_of("0123456789", 1) == std::string_view::npos;
-  return (name == "k" || name == "s" || index_key) && value.is(model::Type::kString);
+  const bool numbered = name.size() > 1 && (name[0] == 'g' || name[0] == 't') &&
+                        name.find_first_not_of("0123456789", 1) == std::string_view::npos;
+  return (name == "k" || name == "s" || numbered) && value.is(model::Type::kString);
 }
 
 // Projecting changes the table's settings, and so concerns the items under all keys.

@@ -14,7 +14,7 @@ constexpr std::chrono::seconds kAnswerLimit{10};
 }  // namespace
 
 Saver::Saver(const Options& options, Items& items)
-    : SdkCallers(options.gateway_port, options.gateway_keys, 1),
+    : SdkCallers({options.gateway_port, options.gateway_keys}, 1),
       pair_(options.pair),
       items_(items),
       database_(options.url) {

@@ -17,6 +17,10 @@ if(FASTPATH_BENCH)
                        ENVIRONMENT "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>")
   fastpath_needs(bench_application PROGRAMS fastpath-fsync-rate PACKAGES nodejs-24 postgres haproxy)
 
+  add_test(NAME bench_generator COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/generator_test.sh ${CMAKE_SOURCE_DIR} $<TARGET_FILE_DIR:fastpathd>)
+  set_tests_properties(bench_generator PROPERTIES TIMEOUT 600 LABELS "slow;rocksdb")
+  fastpath_needs(bench_generator PROGRAMS fastpath-bench)
+
   add_test(NAME bench_layouts COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/layouts_test.py)
   set_tests_properties(bench_layouts PROPERTIES TIMEOUT 1200 LABELS "slow;rocksdb" ENVIRONMENT "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>")
   fastpath_needs(bench_layouts PROGRAMS fastpath-bench fastpath-fsync-rate)
