@@ -326,10 +326,13 @@ gateway_healthy() { [[ $("$(scheme)_get" "$1" /healthz 2>/dev/null) == 'HTTP/1.1
 # port_in_use PORT: whether something answers there.
 port_in_use() { (exec 3<>"/dev/tcp/127.0.0.1/$1") 2>/dev/null; }
 
-# machine DATA: prints processor, cores, memory and the filesystem of DATA in a line.
+# build_kind BIN: says whether its fastpathd is tuned.
+build_kind() { if [[ $("$1/fastpathd" --version) == *', tuned)' ]]; then say 'tuned build'; else say 'untuned build'; fi; }
+
+# machine DATA: prints processor, cores, memory, the filesystem of DATA and the kind of build in $bin, in a line.
 machine() {
   local model memory
   model=$(sed -n 's/^model name[^:]*: //p' /proc/cpuinfo | head -n 1)
   memory=$(awk '/^MemTotal/ { printf "%.0f", $2 / 1048576 }' /proc/meminfo)
-  say "$(nproc) cores (${model:-$(uname -m)}), $memory GiB, $(df --output=fstype "$1" | tail -n 1), Linux $(uname -r)"
+  say "$(nproc) cores (${model:-$(uname -m)}), $memory GiB, $(df --output=fstype "$1" | tail -n 1), Linux $(uname -r)${bin:+, $(build_kind "$bin")}"
 }

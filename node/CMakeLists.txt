@@ -76,3 +76,6 @@ fastpath_hot_first(fastpathd node node_core gateway partition storage raft backu
 if(JEMALLOC_FOUND AND NOT FASTPATH_SANITIZE)
   target_link_libraries(fastpathd PRIVATE PkgConfig::JEMALLOC)
 endif()
+if(FASTPATH_TUNED)
+  include(${PROJECT_SOURCE_DIR}/cluster/package/tuning.cmake)
+endif()

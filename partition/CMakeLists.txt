@@ -21,7 +21,7 @@ endif()
 # The texts of --version and of a node's status. A new commit recompiles only this source.
 set(build_version ${CMAKE_CURRENT_BINARY_DIR}/build_version.cc)
 add_custom_target(fastpath_find_commit BYPRODUCTS ${build_version} COMMENT "Looking up the commit" VERBATIM
-                  COMMAND ${CMAKE_COMMAND} -DROOT=${PROJECT_SOURCE_DIR} -DVERSION=${PROJECT_VERSION}
+                  COMMAND ${CMAKE_COMMAND} -DROOT=${PROJECT_SOURCE_DIR} -DVERSION=${PROJECT_VERSION} -DTUNED=${FASTPATH_TUNED}
                           -DOUTPUT=${build_version} -P ${CMAKE_CURRENT_SOURCE_DIR}/protocol/build_version.cmake)
 add_library(fastpath_build_version STATIC ${build_version})
 add_dependencies(fastpath_build_version fastpath_find_commit)

@@ -21,6 +21,7 @@ jobs:
     container: debian:${{ matrix.debian }}
     env:
       DEBIAN: ${{ matrix.debian }}
+      TUNED: ${{ matrix.architecture == 'amd64' && 'yes' || '' }}  # The image takes the archive's programs.
     steps:
       # Without git, the programs would not know their commit.
       - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git
@@ -31,11 +32,11 @@ jobs:
         run: grep -F "project(fastpath VERSION ${GITHUB_REF_NAME#v} " CMakeLists.txt
       - name: Packages
         run: |
-          cluster/package/make --out files
+          cluster/package/make ${TUNED:+--tuned} --out files
           for file in files/*.deb; do mv "$file" "${file%.deb}_debian$DEBIAN.deb"; done
       - name: The archive, with the older glibc
         if: matrix.debian == 12
-        run: cluster/package/make-archive --out files
+        run: cluster/package/make-archive ${TUNED:+--tuned} --out files
       - uses: actions/upload-artifact@v7
         with:
           name: debian${{ matrix.debian }}-${{ matrix.architecture }}

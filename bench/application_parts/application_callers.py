@@ -5,6 +5,7 @@ import json
 import os
 import pathlib
 import subprocess
+import time
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass, replace
 from typing import Any
@@ -43,9 +44,10 @@ def processor_s(pids: Sequence[int]) -> float:
     total = 0.0
     for pid in pids:
         folder = pathlib.Path(f"/proc/{pid}")
-        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+        with contextlib.suppress(OSError):  # The process has ended.
             fields = (folder / "stat").read_text().rpartition(")")[2].split()
-            total += sum(map(int, fields[11:15])) / os.sysconf("SC_CLK_TCK")
+            # The clock of clock_getcpuclockid(3), since the ticks of `stat` are too coarse for a short round.
+            total += time.clock_gettime(~pid << 3 | 2) + sum(map(int, fields[13:15])) / os.sysconf("SC_CLK_TCK")
             total += processor_s([int(child) for child in (folder / f"task/{pid}/children").read_text().split()])
     return total
 

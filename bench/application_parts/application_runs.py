@@ -106,13 +106,15 @@ class Store:
     def take_turn(self, way: Way, result: Result, others: Sequence[int]) -> None:
         """`others` are the processes of the resting stores."""
         workload, seconds = result.workload, self.options.seconds
-        result.lone += self.run(way, workload, seconds / 4, in_flight=1)
-        if not way.in_python:
+        if self.options.rate:
+            result.lone += self.run(way, workload, seconds / 4, in_flight=1)
+        if self.options.rate and not way.in_python:
             result.equal += self.run(way, workload, seconds, self.options.rate)
         began, used_s = time.monotonic(), processor_s(others)
         peak = self.run(way, workload, seconds)
         result.others.append((processor_s(others) - used_s) / (time.monotonic() - began))
         result.rates.append(peak.rate())
+        result.servers_us.append(peak.micros_each()[1])
         result.peak += peak
 
     def check(self) -> None:

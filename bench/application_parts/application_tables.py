@@ -24,6 +24,7 @@ class Result:
     lone: Run = field(default_factory=Run)  # All rounds with one operation in flight.
     rates: list[float] = field(default_factory=list)  # Each round's peak.
     others: list[float] = field(default_factory=list)  # The processors that the resting stores used during each peak.
+    servers_us: list[float] = field(default_factory=list)  # The servers' processor time for an operation of each peak.
 
     def median_peak(self) -> float:
         return statistics.median(self.rates or [self.peak.rate()])
@@ -89,12 +90,23 @@ def full_load(results: list[Result]) -> Iterator[str]:
                   with_ratio(result.median_peak(), base.median_peak()), *costs(result.peak, base.peak))
 
 
+def spread(values: list[float], bases: list[float]) -> str:
+    """The median of the rounds' ratios, and their quartiles."""
+    ratios = [value / base for value, base in zip(values, bases) if base > 0 and math.isfinite(value)]
+    if len(ratios) < 2:
+        return ""
+    low, median, high = statistics.quantiles(ratios, method="inclusive")
+    return f"{median:.2f} ({low:.2f} to {high:.2f})"
+
+
 def rounds(results: list[Result]) -> Iterator[str]:
     base = results[0]
     if base.rates:
-        yield header(f"{base.workload}, rounds", "each round's peak", "resting stores, % of a processor")
+        yield header(f"{base.workload}, rounds", "each round's peak", "resting stores, % of a processor",
+                     "peaks' ratio (quartiles)", "ratio of servers' µs (quartiles)")
         for result in results:
-            yield row(result.way, "; ".join(map(with_ratio, result.rates, base.rates)), figure(100 * statistics.mean(result.others)))
+            yield row(result.way, "; ".join(map(with_ratio, result.rates, base.rates)), figure(100 * statistics.mean(result.others)),
+                      spread(result.rates, base.rates), spread(result.servers_us, base.servers_us))
 
 
 def tables(results: list[Result]) -> str:

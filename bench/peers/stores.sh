@@ -98,7 +98,7 @@ serves_fastpath() {
   "$bin/fastpath" --endpoints "127.0.0.1:$fastpath_port" --timeout 60 cluster wait --nodes 3
 }
 load_fastpath() { "$bin/fastpath-bench" --endpoints "127.0.0.1:$fastpath_port" "$@"; }
-version_fastpath() { say "Fastpath, 3 nodes, ${groups:?} groups"; }
+version_fastpath() { say "Fastpath, 3 nodes, ${groups:?} groups, $(build_kind "$bin")"; }
 
 # The same cluster through DynamoDB's API, with all calls to its first node.
 load_fastpath-sdk() {

@@ -82,7 +82,8 @@ def machine(folder: pathlib.Path) -> Iterator[str]:
 def versions(folder: pathlib.Path) -> Iterator[str]:
     compare = Output(folder, "compare")
     names = (compare.matches(rf"^- ({name} [\d.]+),")[0] for name in ("Redis", "PostgreSQL", "etcd"))
-    yield f"The versions are {', '.join(names)}."
+    groups = compare.matches(r"^- Fastpath, 3 nodes, (\d+) groups")[0]
+    yield f"Fastpath has {groups} groups. The versions are {', '.join(names)}."
 
 
 def compared(folder: pathlib.Path) -> dict[str, dict[str, list[float]]]:

@@ -1,6 +1,6 @@
 # Writes the source that defines the names of build_version.h. Every build runs this script. It
 # leaves the file alone unless the text changes.
-#   cmake -DROOT=checkout -DVERSION=1.2.0 -DOUTPUT=file.cc -P build_version.cmake
+#   cmake -DROOT=checkout -DVERSION=1.2.0 [-DTUNED=ON] -DOUTPUT=file.cc -P build_version.cmake
 cmake_minimum_required(VERSION 3.25)
 
 # The source does not include this header, because it would then need seconds to compile.
@@ -47,8 +47,12 @@ if(commit MATCHES "unknown|dirty")
   string(APPEND details ", sources ${digest}")
 endif()
 
+if(TUNED)
+  set(tuned ", tuned")
+endif()
+
 file(CONFIGURE OUTPUT ${OUTPUT} @ONLY CONTENT [[
 #include "partition/protocol/build_version.h"
-const char fastpath::kBuildVersion[] = "@VERSION@ (@details@, command version @command_version@)";
+const char fastpath::kBuildVersion[] = "@VERSION@ (@details@, command version @command_version@@tuned@)";
 const char* fastpath::BuildName() { return "@name@"; }
 ]])

@@ -92,7 +92,13 @@ class Tables(unittest.TestCase):
         _, equal, lone, _, rounds = text.split("\n\n")
         self.assertNotIn("pydriver", equal)
         self.assertIn("| fastpath-1, pydriver | 0.10 (1.00) |", lone)
-        self.assertIn("| mongodb | 200 (2.00); 500 (1.25) | 0 |", rounds)
+        self.assertIn("| mongodb | 200 (2.00); 500 (1.25) | 0 | 1.62 (1.44 to 1.81) | 1.00 (1.00 to 1.00) |", rounds)
+
+    def test_builds_are_compared_round_by_round(self) -> None:
+        good = run(100, read=tally({100: 1}))
+        text = tables([Result("C", name, Run(), good, rates=[1] * 5, others=[0], servers_us=times)
+                       for name, times in (("old", [10, 20, 40, 80, 100]), ("new", [5, 12, 28, 64, 900]))])
+        self.assertTrue(text.endswith("| 0.70 (0.60 to 0.80) |"), text)
 
 
 class Checks(unittest.TestCase):

@@ -43,6 +43,12 @@ touch "$work/else where/partition/README.md"
 echo >>"$work/else where/partition/commands/command_version.h"
 [[ $(name_for "$work/else where") != "$plain" ]] || fail 'other sources have the same name'
 
+step 'a tuned build says so'
+for tuned in 'OFF:42)' 'ON:42, tuned)'; do
+  "$cmake" "-DROOT=$tree" "-DTUNED=${tuned%:*}" "-DOUTPUT=$work/out.cc" -P "$root/partition/protocol/build_version.cmake"
+  expect_said "command version ${tuned#*:}" cat "$work/out.cc"
+done
+
 step 'each commit has its own text'
 in_tree init -q
 in_tree add .

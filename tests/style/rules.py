@@ -39,7 +39,7 @@ LIBRARIES = {
               "semaphore.h", "arpa/", "netinet/", "netdb.h", "dirent.h", "linux/", "time.h",
               "termios.h", "dlfcn.h", "iconv.h", "spawn.h", "malloc.h", "execinfo.h", "link.h"),
     "openssl": ("openssl/",),
-    "zlib": ("zlib.h",),
+    "zlib": ("zlib.h", "libdeflate.h"),
     "curl": ("curl/",),
     "expat": ("expat.h",),
     "fastpath": ("fastpath/",),  # The client's headers, as other programs include them.
