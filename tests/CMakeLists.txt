@@ -159,7 +159,7 @@ function(fastpath_readme_example page heading header)
 endfunction()
 
 foreach(room linearizability raft storage partition node client gateway bench sim fault cluster package release fuzz
-             tls soak access everything sanitizers portability runner style)
+             kubernetes tls soak access everything sanitizers portability runner style)
   add_subdirectory(${room})
 endforeach()
 

@@ -1,5 +1,5 @@
 # Runs the long tests every night, in parts side by side, the sanitizers and fuzzers, and the short run on the other supported systems.
-# It also follows README as a user with sudo, and compiles the image.
+# It also follows README as a user with sudo, compiles the image, and runs the chart on kind.
 name: nightly
 on:
   schedule:
@@ -96,3 +96,29 @@ jobs:
           docker compose exec -T pair fastpath-pair wait
           docker compose exec -T node1 fastpath item get products --key '{"sku":"lamp-1"}'
           docker compose down --volumes
+
+  kubernetes:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 180
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0  # One image has the last release.
+          persist-credentials: false
+      - name: The images, whose programs Debian 12 must build
+        run: |
+          docker run --rm --privileged --volume "$PWD:$PWD" --workdir "$PWD" debian:12 sh -ec '
+            apt-get update && apt-get install -y --no-install-recommends git
+            git config --global --add safe.directory "$PWD"
+            tests/run --kubernetes images'
+      - uses: azure/setup-helm@v4
+        with:
+          version: v4.2.0
+      - run: sudo apt-get install -y --no-install-recommends python3-yaml
+      - run: tests/kubernetes/with-kind logs .build/pods/images /usr/bin/python3 -B tests/kubernetes/scenarios.py logs
+      - if: failure()
+        uses: actions/upload-artifact@v7
+        with:
+          name: logs-kubernetes-${{ github.run_attempt }}
+          path: logs/*.log
+          retention-days: 14

@@ -1,4 +1,4 @@
-# For a tag such as v0.3.0: builds archives, Debian packages, symbols, images and drivers, and attaches them to a draft
+# For a tag such as v0.3.0: builds archives, Debian packages, symbols, images, drivers and the chart, and attaches them to a draft
 # of a release. Nothing is public until a maintainer publishes that draft.
 name: release
 on:
@@ -96,8 +96,22 @@ jobs:
           path: files
           if-no-files-found: error
 
+  chart:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: helm package cluster/chart --destination files
+      - uses: actions/upload-artifact@v7
+        with:
+          name: chart
+          path: files
+          if-no-files-found: error
+
   draft:
-    needs: [tests, files, images, drivers]
+    needs: [tests, files, images, drivers, chart]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     permissions:
@@ -105,7 +119,7 @@ jobs:
     steps:
       - uses: actions/download-artifact@v8
         with:
-          pattern: "{debian,image,drivers}*"  # Not the logs of an attempt whose tests failed.
+          pattern: "{debian,image,drivers,chart}*"  # Not the logs of an attempt whose tests failed.
           merge-multiple: true
       - env:
           GH_TOKEN: ${{ github.token }}

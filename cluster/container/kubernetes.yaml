@@ -1,4 +1,20 @@
-# A cluster with TLS and access keys. cluster/DEPLOYING.md tells how to make its secret and to apply it.
+# A cluster with TLS and access keys, rendered by cluster/chart/render-manifest. cluster/KUBERNETES.md tells how to make
+# its Secret and to apply it.
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: fastpath
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app: fastpath}
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: fastpath
+---
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -8,22 +24,34 @@ data:
   # Add each file that it names to the secret.
   fastpathd.toml: |
     log_level = "warn"
-
     #[backup]
     #folder = "s3://company-backups/fastpath"
     #master_keys_file = "/etc/fastpath/secrets/backup.keys"
-
     #[s3]
     #endpoint = "https://s3.eu-west-1.amazonaws.com"
     #region = "eu-west-1"
     #credentials_file = "/etc/fastpath/secrets/s3.credentials"
-
     #[region]
     #name = "east"
     #[region.peers.west]
     #endpoints = ["fastpath.west.example.com:7400"]
     #ca_file = "/etc/fastpath/secrets/west-ca.crt"
     #access_key_file = "/etc/fastpath/secrets/west.key"
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: fastpath
+rules:
+  # A pod that stops must know whether it will return.
+  - {apiGroups: [apps], resources: [statefulsets/scale], resourceNames: [fastpath], verbs: [get]}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: fastpath
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: fastpath}
+subjects: [{kind: ServiceAccount, name: fastpath}]
 ---
 apiVersion: v1
 kind: Service
@@ -48,15 +76,6 @@ spec:
   ports:
     - {name: gateway, port: 7403}
 ---
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: fastpath
-spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels: {app: fastpath}
----
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -79,7 +98,8 @@ spec:
       labels: {app: fastpath}
     spec:
       terminationGracePeriodSeconds: 3600  # A drain copies 32 MiB a second.
-      automountServiceAccountToken: false
+      serviceAccountName: fastpath
+      automountServiceAccountToken: true
       enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
@@ -98,6 +118,7 @@ spec:
         - topologyKey: kubernetes.io/hostname
           maxSkew: 1
           whenUnsatisfiable: DoNotSchedule
+          nodeTaintsPolicy: Honor
           labelSelector:
             matchLabels: {app: fastpath}
       volumes:
@@ -115,8 +136,11 @@ spec:
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
           resources:
-            requests: {cpu: "1", memory: 4Gi}
-            limits: {memory: 4Gi}  # The node fits itself into this.
+            limits:
+              memory: 4Gi
+            requests:
+              cpu: "1"
+              memory: 4Gi
           ports:
             - {name: client, containerPort: 7400}
             - {name: peer, containerPort: 7401}
@@ -128,10 +152,13 @@ spec:
             - {name: config, mountPath: /etc/fastpath/config, readOnly: true}
             - {name: temporary, mountPath: /var/tmp}
           env:
-            # These first pods keep their replicas when they stop. Never scale below this number.
-            - {name: PERMANENT_PODS, value: "3"}
             # The cluster starts with so many groups. If this is empty, it starts with two and splits them as it grows.
             - {name: DATA_GROUPS, value: ""}
+            # A command version to hold, or 0 to end the hold. Empty changes nothing.
+            - {name: HOLD_VERSION, value: ""}
+            - {name: FASTPATH_READY_WITH_DATA, value: "1"}
+            - {name: FASTPATH_PIN_ADDRESS, value: "1"}
+            - {name: STATEFULSET, value: fastpath}
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
             - {name: NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
@@ -142,46 +169,108 @@ spec:
             - {name: DATA, value: /var/lib/fastpath}
             - {name: CONFIG, value: /etc/fastpath/config/fastpathd.toml}
             - {name: SECRETS, value: /etc/fastpath/secrets}
+            - {name: TLS, value: $(SECRETS)}
             # For the command line, also under `kubectl exec`.
             - {name: FASTPATH_ENDPOINTS, value: "$(HOST):7400"}
-            - {name: FASTPATH_TLS_CA, value: $(SECRETS)/ca.crt}
+            - {name: FASTPATH_TLS_CA, value: $(TLS)/ca.crt}
             - {name: FASTPATH_KEY_FILE, value: $(SECRETS)/admin.key}
           command:
-            - sh
+            - bash
             - -ec
             - |
-              own_id() { fastpath cluster status | sed -n "s/^\([0-9]*\)  *$HOST:7400 .* up\$/\1/p"; }
-              if [ -e "$DATA/DRAINED" ]; then
-                (until fastpath cluster add --no-wait "`own_id`"; do sleep 1; done; rm "$DATA/DRAINED") &
+              # api PATH [OPTION]...: calls Kubernetes with the pod's account, and sets `code` and `body`. Without an answer the code is 000.
+              api() {
+                local account=/var/run/secrets/kubernetes.io/serviceaccount host=${KUBERNETES_SERVICE_HOST:?}
+                [[ $host != *:* ]] || host="[$host]"
+                body=$(curl --silent --noproxy '*' --max-time 10 --write-out '%{http_code}' --cacert $account/ca.crt \
+                  --header "Authorization: Bearer $(<$account/token)" "${@:2}" "https://$host:${KUBERNETES_SERVICE_PORT:?}$1") || true
+                code=${body: -3} body=${body%???}
+              }
+              
+              # wanted_pods: prints the StatefulSet's size, which is 0 if it was deleted. Fails if Kubernetes does not tell.
+              wanted_pods() {
+                local size='"spec":\{"replicas":([0-9]+)'
+                api "/apis/apps/v1/namespaces/${NAMESPACE:?}/statefulsets/${STATEFULSET:?}/scale?pretty=false"
+                [[ $code == 200 || $code == 404 ]] || return 1
+                if [[ $body =~ $size ]]; then echo "${BASH_REMATCH[1]}"; else echo 0; fi
+              }
+              # own_id: if the pod has lost a volume, the lost node has the same address.
+              own_id() { fastpath cluster status | sed -n "s/^\([0-9]*\)  *$HOST:7400 .* up\$/\1/p" | grep .; }
+              # A removed node's pod stays out. The next pod on its volume joins as a new node.
+              [[ ! -e $DATA/REMOVED || -e /var/tmp/started ]] || rm -rf "${DATA:?}"/{engine,log,DRAINED,REMOVED}
+              touch /var/tmp/started
+              if [[ $HOLD_VERSION == 0 ]]; then
+                rm -f "$DATA/HOLD_VERSION"
+              elif [[ $HOLD_VERSION ]]; then
+                echo "$HOLD_VERSION" >"$DATA/HOLD_VERSION"
+                sync "$DATA/HOLD_VERSION" "$DATA"
               fi
-              if [ "$POD" = fastpath-0 ]; then set -- --bootstrap ${DATA_GROUPS:+--groups "$DATA_GROUPS"}; fi
-              case $POD_IP in *:*) all='[::]' ;; *) all=0.0.0.0 ;; esac
-              ip=${LISTEN_IP:-$all}
-              exec fastpathd "$@" --config "$CONFIG" --data "$DATA" --host "$MACHINE" ${ZONE:+--zone "$ZONE"} \
-                --seed "fastpath-0.$DOMAIN:7401,fastpath-1.$DOMAIN:7401,fastpath-2.$DOMAIN:7401" \
+              if [[ -e $DATA/DRAINED ]]; then
+                (until id=$(own_id) && fastpath cluster add --no-wait "$id"; do sleep 1; done; rm "$DATA/DRAINED") &
+              fi
+              
+              seeds=$STATEFULSET-0.$DOMAIN:7401,$STATEFULSET-1.$DOMAIN:7401,$STATEFULSET-2.$DOMAIN:7401
+              if [[ $POD == "$STATEFULSET-0" ]]; then
+                set -- --bootstrap ${DATA_GROUPS:+--groups "$DATA_GROUPS"}
+                for _ in 1 2 3; do pods=$(wanted_pods) && break; sleep 1; done
+                [[ $pods ]] || echo 'Kubernetes did not tell the number of pods, so a new cluster waits for three' >&2
+                [[ $pods != 1 ]] || seeds=''
+              fi
+              own=$TLS/node
+              [[ -e $own.crt ]] || own=$TLS/tls
+              [[ ! -e $TLS/ca.crl ]] || set -- "$@" --tls-crl "$TLS/ca.crl"
+              if [[ $POD_IP == *:* ]]; then ip=${LISTEN_IP:-[::]}; else ip=${LISTEN_IP:-0.0.0.0}; fi
+              exec fastpathd "$@" --config "$CONFIG" --data "$DATA" --host "$MACHINE" ${ZONE:+--zone "$ZONE"} ${seeds:+--seed "$seeds"} \
                 --client-listen "$ip:7400" --client-advertise "$HOST:7400" \
                 --peer-listen "$ip:7401" --peer-advertise "$HOST:7401" \
                 --http-listen "$ip:7402" --http-advertise "$HOST:7402" --gateway-listen "$ip:7403" \
-                --tls-ca "$SECRETS/ca.crt" --tls-crl "$SECRETS/ca.crl" \
-                --tls-cert "$SECRETS/node.crt" --tls-key "$SECRETS/node.key" \
+                --tls-ca "$TLS/ca.crt" --tls-cert "$own.crt" --tls-key "$own.key" \
                 --admin-key-file "$FASTPATH_KEY_FILE" --require-keys --require-tls
+            - fastpath
           lifecycle:
             preStop:
               exec:
-                # A permanent pod only waits until every group can do without it. On SIGTERM, which
-                # follows, the node hands its leadership over.
                 command:
-                  - sh
+                  - bash
                   - -ec
                   - |
-                    if [ "${POD##*-}" -lt "$PERMANENT_PODS" ]; then
-                      exec fastpath --timeout 300 cluster rolling-restart --dry-run
-                    fi
-                    touch "$DATA/DRAINED"
-                    # By id: if the pod has lost a volume, the lost node has the same address.
-                    own_id() { fastpath cluster status | sed -n "s/^\([0-9]*\)  *$HOST:7400 .* up\$/\1/p"; }
-                    until id=`own_id` && [ -n "$id" ]; do sleep 1; done
-                    exec fastpath --timeout 300 cluster drain "$id"
+                    # api PATH [OPTION]...: calls Kubernetes with the pod's account, and sets `code` and `body`. Without an answer the code is 000.
+                    api() {
+                      local account=/var/run/secrets/kubernetes.io/serviceaccount host=${KUBERNETES_SERVICE_HOST:?}
+                      [[ $host != *:* ]] || host="[$host]"
+                      body=$(curl --silent --noproxy '*' --max-time 10 --write-out '%{http_code}' --cacert $account/ca.crt \
+                        --header "Authorization: Bearer $(<$account/token)" "${@:2}" "https://$host:${KUBERNETES_SERVICE_PORT:?}$1") || true
+                      code=${body: -3} body=${body%???}
+                    }
+                    
+                    # wanted_pods: prints the StatefulSet's size, which is 0 if it was deleted. Fails if Kubernetes does not tell.
+                    wanted_pods() {
+                      local size='"spec":\{"replicas":([0-9]+)'
+                      api "/apis/apps/v1/namespaces/${NAMESPACE:?}/statefulsets/${STATEFULSET:?}/scale?pretty=false"
+                      [[ $code == 200 || $code == 404 ]] || return 1
+                      if [[ $body =~ $size ]]; then echo "${BASH_REMATCH[1]}"; else echo 0; fi
+                    }
+                    # own_id: if the pod has lost a volume, the lost node has the same address.
+                    own_id() { fastpath cluster status | sed -n "s/^\([0-9]*\)  *$HOST:7400 .* up\$/\1/p" | grep .; }
+                    # A surplus pod is drained, for as long as its grace period allows. A pod that will return waits up to five
+                    # minutes until every group can do without it. On SIGTERM, which follows, the node hands its leadership over.
+                    while true; do
+                      if ! pods=$(wanted_pods); then
+                        getent hosts "$DOMAIN" || exit 0 # The Service was deleted too.
+                        pods=3
+                      fi
+                      ((pods > 0)) || exit 0
+                      if ((${POD##*-} >= pods)); then
+                        [[ ! -e $DATA/REMOVED && -e $DATA/engine ]] || exit 0
+                        id=$(own_id) && touch "$DATA/DRAINED" && timeout 30 fastpath cluster drain "$id" && exit 0
+                      else
+                        ((pods > 1 && SECONDS < 300)) || exit 0
+                        fastpath cluster rolling-restart --dry-run && exit 0
+                        curl --silent --fail --noproxy '*' --max-time 10 --cacert "$TLS/ca.crt" "https://$HOST:7402/readyz" || ((++unready < 3)) || exit 0
+                      fi
+                      sleep 1
+                    done
+                  - fastpath
           # /readyz also fails without a majority. A restart would not help then.
           # An image of 0.2 lacks that path, and needs /health.
           readinessProbe:

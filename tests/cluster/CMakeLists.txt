@@ -55,13 +55,8 @@ set_tests_properties(cluster_members PROPERTIES TIMEOUT 600 LABELS "slow;rocksdb
 fastpath_needs(cluster_with_postgres cluster_without_namespaces cluster_regions_launcher cluster_metrics ${FASTPATH_WITH_PAIR})
 fastpath_needs(cluster_version PROGRAMS fastpath-pair PACKAGES git)
 fastpath_needs(cluster_monitoring PACKAGES prometheus)
-fastpath_needs(cluster_deployment PACKAGES system yaml)
+fastpath_needs(cluster_deployment PACKAGES system)
 fastpath_needs(cluster_regions_operating PACKAGES haproxy)
-
-add_test(NAME cluster_pod_upgrade COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/deployment/pod_upgrade_test.py)
-fastpath_cluster_suite(cluster_pod_upgrade)
-set_tests_properties(cluster_pod_upgrade PROPERTIES TIMEOUT 900 LABELS "slow;rocksdb" ENVIRONMENT "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>")
-fastpath_needs(cluster_pod_upgrade PACKAGES system yaml)
 
 add_test(NAME cluster_balancer COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/balancer_test.py)
 fastpath_needs(cluster_balancer PACKAGES haproxy)

@@ -44,6 +44,8 @@ install_from_conda_for() {
       postgresql-18) install_from_conda 'PostgreSQL 18' postgresql-18 'postgresql=18' ;;
       nodejs-24) install_from_conda 'Node.js 24' nodejs-24 nodejs=24 ;;
       linters) install_from_conda 'actionlint and docker-compose' linters actionlint docker-compose ;;
+      helm) install_from_conda Helm helm kubernetes-helm ;;
+      kubernetes) install_from_conda Kubernetes kubernetes kubernetes-{server,node,client} etcd coredns ;;
       glibc-2.34) [[ $(uname -m) != x86_64 ]] ||
         install_from_conda "RHEL 9's glibc and libgcc" glibc-2.34 --no-deps sysroot_linux-64=2.34 libgcc-ng=11 ;;
       toolchain) [[ -z ${FASTPATH_LONG:-} ]] ||
@@ -60,6 +62,17 @@ install_from_conda_for() {
     esac
   done
 }
+
+# unpack_runtime FOLDER: unpacks Debian's container runtime. Installing it would add a service, or replace Docker's.
+unpack_runtime() (
+  [[ ! -d $1 ]] || return 0
+  rm -rf "$1.new" && mkdir -p "$1.new"
+  cd "$1.new" || exit
+  update_apt
+  quietly "$1.log" apt-get download containerd runc containernetworking-plugins
+  for file in *.deb; do dpkg -x "$file" . && rm "$file"; done
+  mv "$1.new" "$1"
+)
 
 # unpack_release COMMIT: puts its sources into .build/released-COMMIT. Fails if git's history lacks it.
 unpack_release() {
@@ -84,7 +97,7 @@ offer_release() {
 }
 
 # build_released: builds the released programs that the chosen suites run. release_splits and
-# hybrid_migrations need the clients of the last release before splits. fault_held_version, hybrid_fills and cluster_pod_upgrade need
+# hybrid_migrations need the clients of the last release before splits. fault_held_version and hybrid_fills need
 # the one with command version 25, and hybrid_odd_rows that with 26. everything, bench_year, fault_operations and node_pods need
 # the last release, and the mixed suites the one in their names.
 build_released() {
@@ -104,7 +117,7 @@ build_released() {
       root=$root/.build/released-$commit with_tests=OFF build release fastpathd
     fi
   done
-  [[ ! ${suites[*]} =~ fault_held_version|hybrid_fills|cluster_pod_upgrade ]] || offer_release FASTPATH_RELEASE_25 cda7e1d7
+  [[ ! ${suites[*]} =~ fault_held_version|hybrid_fills ]] || offer_release FASTPATH_RELEASE_25 cda7e1d7
   [[ ${suites[*]} != *hybrid_odd_rows* ]] || offer_release FASTPATH_RELEASE_26 b807633f
   [[ ! ${suites[*]} =~ everything|fault_operations|bench_year|node_pods ]] || offer_release FASTPATH_LAST_RELEASE 0fc4505f
   [[ -z ${FASTPATH_RELEASED:-} ]] || export FASTPATH_OLD_BIN=${FASTPATH_OLD_BIN:-$FASTPATH_RELEASED}

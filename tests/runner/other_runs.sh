@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# The runs of tests/run that are no suites of ctest: --fuzz, --mutants and --package. Sourced after needs.sh.
+# The runs of tests/run that are no suites of ctest: --fuzz, --mutants, --package and --kubernetes. Sourced after needs.sh.
 
 # fuzz_one TARGET: from the kept corpus and what earlier runs here found.
 fuzz_one() {
@@ -74,4 +74,23 @@ packages() {
   fi
   "$root/tests/package/debian13_test.sh" "$root"
   return "$code"
+}
+
+# kubernetes [NAME]: runs the scenarios on real pods. The name "images" only makes their images.
+kubernetes() {
+  local below=$root/.build/pods bin=$root/.build/release/bin
+  [[ $(id -u) == 0 ]] || { say 'skipped: Kubernetes needs root' && return 77; }
+  install_packages build chroot kubernetes test-git test-yaml
+  with_tests=AUTO build release fastpathd fastpath fastpath-pair
+  offer_release FASTPATH_LAST_RELEASE 0fc4505f
+  "$root/tests/kubernetes/make-images" "$below/images" dev="$bin" 0.4="${FASTPATH_LAST_RELEASE:?}"
+  [[ $1 != images ]] || return 0
+  install_from_conda_for helm kubernetes
+  [[ -e $root/.build/helm/installed && -e $root/.build/kubernetes/installed ]] ||
+    { say 'skipped: Helm and Kubernetes need micromamba' && return 77; }
+  unpack_runtime "$below/runtime"
+  rm -rf --one-file-system "$below/state"
+  PATH=$root/.build/helm/bin:$root/.build/kubernetes/bin:$below/runtime/usr/bin:$below/runtime/usr/sbin:/usr/sbin:/usr/bin:/sbin:/bin \
+    CNI=$below/runtime/usr/lib/cni "$root/tests/kubernetes/with-kubernetes" "$below/state" "$below/images" \
+    env CTEST_PARALLEL_LEVEL="${CTEST_PARALLEL_LEVEL:-}" /usr/bin/python3 -B "$root/tests/kubernetes/scenarios.py" "$below/state" "$1"
 }

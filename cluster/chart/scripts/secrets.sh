@@ -1,0 +1,72 @@
+# shellcheck shell=bash disable=SC2154
+# Creates the Secrets that are missing. Its account cannot change or delete one.
+# Each argument is "SECRET ID RIGHTS..." for an access key.
+set -uf -o pipefail
+umask 077
+cd "$(mktemp -d -p /var/tmp)" || exit
+secrets=/api/v1/namespaces/$NAMESPACE/secrets
+refused() { echo "Kubernetes answered $code for the Secret $1: $body" && exit 1; }
+
+exists() {
+  api "$secrets/$1?pretty=false"
+  [[ $code == 200 || $code == 404 ]] || refused "$1"
+  [[ $code == 200 ]]
+}
+
+# fetch SECRET FILE
+fetch() {
+  local entry="\"$2\":\"([^\"]+)\""
+  if ! exists "$1" || ! [[ $body =~ $entry ]]; then echo "the Secret $1 is missing, or has no $2" && return 1; fi
+  base64 -d <<<"${BASH_REMATCH[1]}" >"$2"
+}
+
+# create SECRET FILE...
+create() {
+  local file data=''
+  for file in "${@:2}"; do data+=",\"${file##*/}\":\"$(base64 -w 0 "$file")\""; done
+  api "$secrets" --header 'Content-Type: application/json' --data-binary @- \
+    <<<"{\"metadata\":{\"name\":\"$1\",\"labels\":{\"fastpath/cluster\":\"$STATEFULSET\"}},\"data\":{${data#,}}}"
+  [[ $code == 201 ]] || refused "$1"
+  echo "created the Secret $1"
+}
+
+make_node_secrets() {
+  fastpath-make-certs authority node node "*.$DOMAIN" "$DOMAIN" "$GATEWAY" --until '10 years'
+  fastpath key generate --out admin.key
+  create "$STATEFULSET" authority/{ca.crt,ca.crl,node.crt,node.key} admin.key
+  tar -czf authority.tgz authority
+  exists "$STATEFULSET-authority" || create "$STATEFULSET-authority" authority.tgz
+}
+
+# make_key SECRET ID RIGHTS...: the cluster has the key already if its Secret was deleted.
+make_key() {
+  local id secret setting settings=("FASTPATH_ENDPOINTS=$FASTPATH_ENDPOINTS")
+  rm -f key
+  if grep -q "^$2 " keys; then fastpath key replace "$2" --out key; else fastpath key create "${@:2}" --out key; fi
+  read -r id secret <key
+  settings+=("FASTPATH_KEY=$id $secret")
+  [[ $1 == "$STATEFULSET-client" ]] && settings+=({FASTPATH_TLS_CA,AWS_CA_BUNDLE,NODE_EXTRA_CA_CERTS}"=/var/run/fastpath/ca.crt"
+    "AWS_ACCESS_KEY_ID=$id" "AWS_SECRET_ACCESS_KEY=$secret" AWS_{,DEFAULT_}REGION=us-east-1
+    AWS_ENDPOINT_URL_DYNAMODB{,_STREAMS}"=https://$GATEWAY:7403")
+  for setting in "${settings[@]}"; do printf %s "${setting#*=}" >"${setting%%=*}"; done
+  create "$1" ca.crt "${settings[@]%%=*}"
+}
+
+# restore_key SECRET ID RIGHTS...: a Secret outlives the volumes. A key that was revoked stays so.
+restore_key() {
+  ! grep -q "^$2 " keys || return 0
+  fastpath key audit >audit
+  ! grep -q " revoke key $2\$" audit || return 0
+  fetch "$1" FASTPATH_KEY
+  fastpath key import FASTPATH_KEY "${@:3}"
+}
+
+exists "$STATEFULSET" || make_node_secrets
+fetch "$STATEFULSET" admin.key
+until fetch "$TLS_SECRET" ca.crt; do ((SECONDS < 600)) || exit 1; sleep 2; done
+export FASTPATH_TLS_CA=ca.crt FASTPATH_KEY_FILE=admin.key
+until fastpath key list >keys; do ((SECONDS < 600)) || exit 1; sleep 2; done
+for key; do
+  read -ra words <<<"$key"
+  if exists "${words[0]}"; then restore_key "${words[@]}"; else make_key "${words[@]}"; fi
+done

@@ -1,0 +1,31 @@
+# shellcheck shell=bash disable=SC2154
+# A removed node's pod stays out. The next pod on its volume joins as a new node.
+[[ ! -e $DATA/REMOVED || -e /var/tmp/started ]] || rm -rf "${DATA:?}"/{engine,log,DRAINED,REMOVED}
+touch /var/tmp/started
+if [[ $HOLD_VERSION == 0 ]]; then
+  rm -f "$DATA/HOLD_VERSION"
+elif [[ $HOLD_VERSION ]]; then
+  echo "$HOLD_VERSION" >"$DATA/HOLD_VERSION"
+  sync "$DATA/HOLD_VERSION" "$DATA"
+fi
+if [[ -e $DATA/DRAINED ]]; then
+  (until id=$(own_id) && fastpath cluster add --no-wait "$id"; do sleep 1; done; rm "$DATA/DRAINED") &
+fi
+
+seeds=$STATEFULSET-0.$DOMAIN:7401,$STATEFULSET-1.$DOMAIN:7401,$STATEFULSET-2.$DOMAIN:7401
+if [[ $POD == "$STATEFULSET-0" ]]; then
+  set -- --bootstrap ${DATA_GROUPS:+--groups "$DATA_GROUPS"}
+  for _ in 1 2 3; do pods=$(wanted_pods) && break; sleep 1; done
+  [[ $pods ]] || echo 'Kubernetes did not tell the number of pods, so a new cluster waits for three' >&2
+  [[ $pods != 1 ]] || seeds=''
+fi
+own=$TLS/node
+[[ -e $own.crt ]] || own=$TLS/tls
+[[ ! -e $TLS/ca.crl ]] || set -- "$@" --tls-crl "$TLS/ca.crl"
+if [[ $POD_IP == *:* ]]; then ip=${LISTEN_IP:-[::]}; else ip=${LISTEN_IP:-0.0.0.0}; fi
+exec fastpathd "$@" --config "$CONFIG" --data "$DATA" --host "$MACHINE" ${ZONE:+--zone "$ZONE"} ${seeds:+--seed "$seeds"} \
+  --client-listen "$ip:7400" --client-advertise "$HOST:7400" \
+  --peer-listen "$ip:7401" --peer-advertise "$HOST:7401" \
+  --http-listen "$ip:7402" --http-advertise "$HOST:7402" --gateway-listen "$ip:7403" \
+  --tls-ca "$TLS/ca.crt" --tls-cert "$own.crt" --tls-key "$own.key" \
+  --admin-key-file "$FASTPATH_KEY_FILE" --require-keys --require-tls

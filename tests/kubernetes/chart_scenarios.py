@@ -1,0 +1,99 @@
+"""Installing the chart, its secrets, and its sizes."""
+
+import yaml
+
+import manual
+from namespace import eventually
+
+
+def secrets_of(space):
+    return {each["metadata"]["name"]: each["data"] for each in space.get("secrets --field-selector type=Opaque")}
+
+
+def one_pod_keeps_its_secrets_and_data(space):
+    space.write("values.yaml", manual.SMALL_VALUES)
+    assert " up\n" in space.sh(manual.INSTALL)
+    space.create_ledger()
+    made = secrets_of(space)
+    assert set(made) == {"fastpath", "fastpath-authority", "fastpath-client"}, set(made)
+    with space.writing():
+        space.sh("change")
+        space.sh("helm rollback fastpath 1 --wait --wait-for-jobs --timeout 15m")
+    space.sh("helm uninstall fastpath --wait; kubectl wait --for delete pod -l app=fastpath --timeout 15m")
+    space.sh(manual.INSTALL)
+    space.check_ledger()
+
+    space.sh("helm uninstall fastpath --wait; kubectl delete pvc data-fastpath-0")
+    space.sh(manual.INSTALL)
+    space.create_ledger()
+    space.acknowledged = set()
+    with space.writing():  # The new cluster has got the kept key.
+        assert secrets_of(space) == made
+
+    space.fastpath("key revoke chart_client")
+    space.sh("change")
+    assert "chart_client" not in space.fastpath("key list")
+    space.sh("kubectl delete secret fastpath-client; change")
+    with space.writing():
+        assert secrets_of(space)["fastpath-client"]["FASTPATH_KEY"] != made["fastpath-client"]["FASTPATH_KEY"]
+
+
+def one_pod_with_cert_managers_secret_grows(space):
+    space.sh('''cluster/make-certs own node n "*.fastpath.$NAMESPACE.svc" "fastpath.$NAMESPACE.svc" "fastpath-gateway.$NAMESPACE.svc"
+                kubectl create secret generic own --type kubernetes.io/tls --from-file={own/ca.crt,tls.crt=own/n.crt,tls.key=own/n.key}''')
+    space.install(replicas=1, tls={"secret": "own"}, podTemplate={"spec": {"securityContext": {"runAsUser": 1234, "fsGroup": 5678}}})
+    assert space.sh("kubectl exec fastpath-0 -- id -u") == "1234\n"
+    assert secrets_of(space)["fastpath-client"]["ca.crt"] == space.get("secret own")["data"]["ca.crt"]
+    with space.writing():
+        first = space.processes()
+        space.sh("change --set replicas=3")
+        space.fastpath("cluster wait --nodes 3")
+        three = space.processes()
+        assert three.items() > first.items()
+        space.refuses("change --set replicas=1,confirmShrink=3-to-1", "fastpath-shrink")
+        assert space.processes() == three and space.holders() == set(three)
+
+
+def sizes_change_only_on_purpose(space):
+    space.install()
+    with space.writing():
+        space.sh(manual.GROW)
+        eventually("the new pods have replicas", lambda: len(space.holders()) == 5)
+        five = space.processes()
+        space.refuses("helm upgrade fastpath cluster/chart -f values.yaml", "confirmShrink=5-to-3")
+        space.refuses("change --set replicas=3,confirmShrink=4-to-3", "confirmShrink=5-to-3")
+        space.refuses("helm rollback fastpath 1 --timeout 15m", "fastpath-rollback")
+        space.await_log("job/fastpath-rollback", "No pod was changed")
+        space.sh("helm rollback fastpath 2 --timeout 15m")
+        assert space.processes() == five
+
+        shrink, delete_claims = manual.SHRINK.splitlines()
+        space.sh(shrink)
+        space.await_pods(3)
+        assert len(space.status()["nodes"]) == 3
+        space.sh("helm rollback fastpath --wait --timeout 15m")  # The removed nodes' volumes are still there.
+        eventually("they have joined again", lambda: len(space.holders()) == 5)
+        space.sh(shrink + "\n" + delete_claims)
+
+
+def volumes_grow_and_outlast_an_uninstall(space):
+    space.install(replicas=4)
+    space.apply(*({"apiVersion": "storage.k8s.io/v1", **each, "allowVolumeExpansion": True} for each in space.get("storageclass")))
+    with space.writing():
+        before = space.processes()
+        space.refuses("change --set storage.size=2Gi", "A larger volume")
+        space.sh(manual.ENLARGE, SIZE="2Gi")
+        claims = space.get("pvc") + space.get("statefulset fastpath")["spec"]["volumeClaimTemplates"]
+        assert [claim["spec"]["resources"]["requests"]["storage"] for claim in claims] == ["2Gi"] * 5
+        assert space.processes() == before
+    space.sh("helm uninstall fastpath --wait; kubectl wait --for delete pod -l app=fastpath --timeout 4m")  # A stuck hook takes five.
+    values = yaml.safe_load((space.folder / "values.yaml").read_text())
+    space.write_values()
+    space.refuses(manual.INSTALL, "data-fastpath-3 may have data")
+    space.write_values(**values)
+    space.sh(manual.INSTALL)
+    space.check_ledger()
+
+
+SCENARIOS = [one_pod_keeps_its_secrets_and_data, one_pod_with_cert_managers_secret_grows, sizes_change_only_on_purpose,
+             volumes_grow_and_outlast_an_uninstall]

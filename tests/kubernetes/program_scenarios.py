@@ -1,0 +1,92 @@
+"""The pair, triggers, mirrors and backups, and rollouts that must stall."""
+
+import yaml
+
+import manual
+from namespace import eventually, is_ready
+
+POSTGRES = """PATH=$PATH:$(echo /usr/lib/postgresql/*/bin)
+initdb --no-sync -D /tmp/db -U fastpath --auth-host scram-sha-256 --pwfile <(echo right)
+echo 'host all all all scram-sha-256' >>/tmp/db/pg_hba.conf
+echo 'CREATE DATABASE shop' | postgres --single -F -D /tmp/db postgres
+echo 'CREATE TABLE orders (id int PRIMARY KEY)' | postgres --single -F -D /tmp/db shop
+exec postgres -F -D /tmp/db -h '*' -k /tmp -c wal_level=logical -c max_slot_wal_keep_size=1GB"""
+MAILER = """import http.server
+class Hook(http.server.BaseHTTPRequestHandler):
+    def do_POST(self):
+        print(self.rfile.read(int(self.headers["Content-Length"])), flush=True)
+        self.send_response(204)
+        self.end_headers()
+http.server.ThreadingHTTPServer(("", 8080), Hook).serve_forever()"""
+
+
+def stalls(space, app, values, words):
+    """The rollout's first pod finds its fault, and is not ready. No further pod is touched, and a rollback mends it."""
+    before = space.processes(app)
+    space.sh("helm upgrade fastpath cluster/chart --reset-then-reuse-values -f -", yaml.safe_dump(values))
+    [bad] = eventually("a new pod", lambda: [name for name, now in space.processes(app).items() if now != before.get(name)])
+    space.await_log(bad, words)
+    kind = "statefulset" if app == "fastpath" else "deployment"
+    space.refuses(f"kubectl rollout status {kind} {app} --timeout 30s", "timed out")  # A pod that passed would show in this time.
+    assert not is_ready(space.pods(app)[bad])
+    assert before.items() - space.processes(app).items() <= {(bad, before.get(bad))}
+    space.sh("helm rollback fastpath --wait --timeout 15m")
+    space.await_pods(len(before), app)
+
+
+def await_item(space, table, key):
+    eventually(f"{table} has {key}", lambda: space.run(f"kubectl exec fastpath-0 -- fastpath item get {table} --key {key}").returncode == 0)
+
+
+def programs_work_and_their_bad_rollouts_stall(space):
+    space.start("postgres", ["bash", "-ec", POSTGRES])
+    space.start("mailer", ["python3", "-c", MAILER])
+    space.sh("kubectl create secret generic shop --from-literal={password=right,hook=0123456789abcdef0123456789abcdef}")
+    space.claim("backups")
+    space.install(replicas=1)
+    space.fastpath("table create events --partition-key id:S --stream both")
+    space.write("more.yaml", manual.MORE_VALUES)
+    space.sh(manual.ADD_PROGRAMS)
+    space.await_pods(2, "fastpath-pair")  # One of them is a standby.
+    space.refuses("helm upgrade fastpath cluster/chart -f values.yaml", "the values no longer have")
+
+    more = yaml.safe_load(manual.MORE_VALUES)
+    stalls(space, "fastpath-pair", {"pair": {"config": more["pair"]["config"].replace("user=fastpath", "user=wrong")}}, '"wrong"')
+    space.sh("kubectl exec postgres -- psql -h /tmp -U fastpath shop -c 'INSERT INTO orders VALUES (7)'")
+    await_item(space, "orders", 7)
+
+    arguments = [word.replace("mailer", "nowhere") for word in more["triggers"]["mail"]["args"]]
+    stalls(space, "fastpath-trigger-mail", {"triggers": {"mail": {"args": arguments}}}, "nowhere")
+    space.fastpath("""item put events '{"id":"welcome"}'""")
+    space.await_log("mailer", "welcome")
+
+    space.sh("kubectl create job now --from cronjob/fastpath-backup")
+    space.await_log("job/now", "created /backups/fastpath/")
+
+
+def a_mirrors_bad_rollout_stalls(space):
+    """Another table of the same cluster is its source."""
+    space.install(replicas=1)
+    space.fastpath("table create source --partition-key id:S --stream both")
+    arguments = ["--from-endpoint", f"https://fastpath-gateway.{space.name}.svc:7403", "--from-region", "us-east-1",
+                 "--from-ca", "/etc/fastpath/secrets/ca.crt", "--from-key-file", "/etc/fastpath/secrets/key"]
+    space.sh("""kubectl create secret generic source --from-literal=ca.crt="$(kubectl exec fastpath-0 -- sh -c 'cat $TLS/ca.crt')" \\
+                  --from-literal=key="$(kubectl exec fastpath-0 -- fastpath key create reader --read source)" """)
+    mirror = {"table": "copy", "sourceTable": "source", "secret": "source", "args": arguments}
+    space.sh("change -f -", yaml.safe_dump({"mirrors": {"copy": mirror}}))
+    wrong = [word.replace("fastpath-gateway", "nowhere") for word in arguments]
+    stalls(space, "fastpath-mirror-copy", {"mirrors": {"copy": {"args": wrong}}}, "nowhere")
+    space.fastpath("""item put source '{"id":"moved"}'""")
+    await_item(space, "copy", "moved")
+
+
+def a_bad_rollout_of_nodes_stalls(space):
+    space.install()
+    with space.writing():
+        stalls(space, "fastpath", {"config": "log_levle = 1"}, "log_levle")
+        space.sh('''cluster/make-certs own node n "*.fastpath.$NAMESPACE.svc"
+                    kubectl create secret generic own --from-file={own/ca.crt,tls.crt=own/n.crt,tls.key=own/n.key}''')
+        stalls(space, "fastpath", {"tls": {"secret": "own"}}, "certificate")
+
+
+SCENARIOS = [programs_work_and_their_bad_rollouts_stall, a_mirrors_bad_rollout_stalls, a_bad_rollout_of_nodes_stalls]
