@@ -62,8 +62,7 @@ def sizes_change_only_on_purpose(space):
         five = space.processes()
         space.refuses("helm upgrade fastpath cluster/chart -f values.yaml", "confirmShrink=5-to-3")
         space.refuses("change --set replicas=3,confirmShrink=4-to-3", "confirmShrink=5-to-3")
-        space.refuses("helm rollback fastpath 1 --timeout 15m", "fastpath-rollback")
-        space.await_log("job/fastpath-rollback", "No pod was changed")
+        space.refuses("helm rollback fastpath 1 --timeout 15m", "No pod was changed")
         space.sh("helm rollback fastpath 2 --timeout 15m")
         assert space.processes() == five
 

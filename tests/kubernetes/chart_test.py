@@ -68,7 +68,8 @@ class Chart(unittest.TestCase):
             self.assertEqual(*({**each["StatefulSet/fastpath"]["spec"], "template": None} for each in (parts, released)))
 
     def test_other_sizes_restart_no_pod(self):
-        self.assertEqual(*(pods_of(rendered(values))["StatefulSet/fastpath"] for values in ({}, {"replicas": 1, "storage": {"size": "1Ti"}})))
+        other = {"replicas": 1, "storage": {"size": "1Ti"}}
+        self.assertEqual(*(pods_of(rendered(values))["StatefulSet/fastpath"] for values in ({}, other)))
 
     def test_two_releases_share_no_name_and_no_pod(self):
         first, second = rendered(EVERYTHING), rendered(EVERYTHING, "shop")

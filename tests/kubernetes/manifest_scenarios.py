@@ -9,8 +9,8 @@ TODAY, RELEASED = ROOT / FILE, ROOT / "tests/kubernetes/manifest-0.4.yaml"
 # The application's variables, which the chart would put into this Secret.
 CLIENT = """read -r id secret <secrets/admin.key
 kubectl create secret generic fastpath-client --from-file secrets/ca.crt \\
-  --from-literal={AWS_ACCESS_KEY_ID=$id,AWS_SECRET_ACCESS_KEY=$secret,AWS_DEFAULT_REGION=us-east-1,AWS_CA_BUNDLE=/var/run/fastpath/ca.crt} \\
-  --from-literal AWS_ENDPOINT_URL_DYNAMODB=https://fastpath-gateway.$NAMESPACE.svc:7403"""
+  --from-literal={AWS_ACCESS_KEY_ID=$id,AWS_SECRET_ACCESS_KEY=$secret,AWS_DEFAULT_REGION=us-fastpath-1} \\
+  --from-literal={AWS_CA_BUNDLE=/var/run/fastpath/ca.crt,AWS_ENDPOINT_URL_DYNAMODB=https://fastpath-gateway.$NAMESPACE.svc:7403}"""
 
 
 def edit(space, source, *changes):

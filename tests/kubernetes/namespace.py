@@ -1,11 +1,13 @@
 """A namespace with the restricted security level, and a user's shell that works in it."""
 
 import contextlib
+import http.client
 import json
 import os
 import pathlib
 import secrets
 import shutil
+import socket
 import subprocess
 import tempfile
 import time
@@ -46,6 +48,19 @@ class Namespace(contextlib.ExitStack):
                     "metadata": {"name": self.name, "labels": {"pod-security.kubernetes.io/enforce": "restricted"}}})
         self.sh("kubectl config set-context --current --namespace $NAMESPACE")
         self.push(self.clear)
+        proxy = self.enter_context(subprocess.Popen(["kubectl", "proxy", "--unix-socket", self.folder / "proxy"], env=self.environment,
+                                                    stdout=subprocess.PIPE, stderr=log))
+        self.callback(proxy.kill)
+        proxy.stdout.readline()
+
+    def read(self, path):
+        """Polls use this, since each start of kubectl takes much processor time. Returns nothing for an error."""
+        with contextlib.closing(http.client.HTTPConnection("localhost")) as connection:
+            connection.sock = socket.socket(socket.AF_UNIX)
+            connection.sock.connect(str(self.folder / "proxy"))
+            connection.request("GET", f"/api/v1/namespaces/{self.name}/{path}")
+            answer = connection.getresponse()
+            return answer.read().decode() if answer.status == 200 else ""
 
     def clear(self, failure, *_):
         if failure:
@@ -83,7 +98,7 @@ class Namespace(contextlib.ExitStack):
         return found.get("items", found)
 
     def pods(self, app="fastpath"):
-        return {pod["metadata"]["name"]: pod for pod in self.get(f"pods -l app={app}")}
+        return {pod["metadata"]["name"]: pod for pod in json.loads(self.read(f"pods?labelSelector=app={app}"))["items"]}
 
     def processes(self, app="fastpath"):
         """Changes if a pod or its container restarts or ends."""
@@ -93,8 +108,8 @@ class Namespace(contextlib.ExitStack):
     def await_pods(self, count, app="fastpath"):
         eventually(f"{count} ready pods of {app}", lambda: list(map(is_ready, self.pods(app).values())) == [True] * count)
 
-    def await_log(self, selection, words):
-        eventually(f"{selection} says {words}", lambda: words in self.run(f"kubectl logs {selection} --tail 20").stdout)
+    def await_log(self, pod, words):
+        eventually(f"{pod} says {words}", lambda: words in self.read(f"pods/{pod}/log"))
 
     def fastpath(self, arguments, given="", pod=0):
         return self.sh(f"kubectl exec -i fastpath-{pod} -- fastpath --timeout 120 {arguments}", given)
@@ -125,11 +140,11 @@ class Namespace(contextlib.ExitStack):
     def start(self, name, command, spec=None):
         """Starts a pod of the tools' image, with a Service of its name."""
         spec = spec or {"containers": [{"name": "app"}]}
-        spec["containers"][0] |= {"image": TOOLS, "command": command,
+        spec["containers"][0] |= {"image": TOOLS, "command": command, "resources": {"requests": {"cpu": "20m"}},
                                   "securityContext": {"allowPrivilegeEscalation": False, "capabilities": {"drop": ["ALL"]}}}
         spec |= {"restartPolicy": "Never", "enableServiceLinks": False, "terminationGracePeriodSeconds": 1,
                  "securityContext": {"runAsNonRoot": True, "fsGroup": 7400, "seccompProfile": {"type": "RuntimeDefault"}}}
-        eventually("the account exists", lambda: self.run("kubectl get serviceaccount default").returncode == 0)
+        eventually("the account exists", lambda: self.read("serviceaccounts/default"))
         self.apply({"apiVersion": "v1", "kind": "Service", "metadata": {"name": name},
                     "spec": {"clusterIP": "None", "selector": {"app": name}}},
                    {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name, "labels": {"app": name}}, "spec": spec})
@@ -152,7 +167,7 @@ class Namespace(contextlib.ExitStack):
                    yaml.safe_load(manual.APPLICATION))
 
         def written():
-            output = subprocess.run(["kubectl", "logs", name], env=self.environment, capture_output=True, text=True, check=True).stdout
+            output = self.read(f"pods/{name}/log")
             assert all(map(str.isdigit, output.split())), output[-1000:]
             return set(map(int, output.split()))
 
@@ -161,6 +176,6 @@ class Namespace(contextlib.ExitStack):
         count = len(written())
         eventually("writes go on", lambda: len(written()) > count + 10)
         self.run(f"kubectl exec {name} -- sh -c 'kill 1'")  # Its end may end this command too.
-        eventually("the writer ends", lambda: self.get(f"pod {name}")["status"]["phase"] != "Running")
-        self.acknowledged |= written()
+        eventually("the writer ends", lambda: self.pods(name)[name]["status"]["phase"] != "Running")
+        self.acknowledged |= eventually("its whole log", written)
         self.check_ledger()

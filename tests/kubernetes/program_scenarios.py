@@ -60,8 +60,8 @@ def programs_work_and_their_bad_rollouts_stall(space):
     space.fastpath("""item put events '{"id":"welcome"}'""")
     space.await_log("mailer", "welcome")
 
-    space.sh("kubectl create job now --from cronjob/fastpath-backup")
-    space.await_log("job/now", "created /backups/fastpath/")
+    space.sh("kubectl create job now --from cronjob/fastpath-backup; kubectl wait --for condition=Complete job/now --timeout 15m")
+    assert "created /backups/fastpath/" in space.sh("kubectl logs job/now")
 
 
 def a_mirrors_bad_rollout_stalls(space):

@@ -4,6 +4,7 @@ It has no settings but its environment. It ends with an error if a write takes l
 """
 
 import itertools
+import os
 import signal
 import sys
 import time
@@ -13,7 +14,9 @@ import botocore.config
 import botocore.exceptions
 
 PATIENCE_S = 60
-db = boto3.client("dynamodb", config=botocore.config.Config(connect_timeout=3, read_timeout=10, retries={"total_max_attempts": 1}))
+os.environ["AWS_EC2_METADATA_DISABLED"] = "true"
+db = boto3.client("dynamodb", endpoint_url=os.environ["AWS_ENDPOINT_URL_DYNAMODB"],  # Debian's boto3 is too old to read it.
+                  config=botocore.config.Config(connect_timeout=3, read_timeout=10, retries={"total_max_attempts": 1}))
 
 
 def put(number):

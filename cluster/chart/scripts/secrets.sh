@@ -40,15 +40,15 @@ make_node_secrets() {
 
 # make_key SECRET ID RIGHTS...: the cluster has the key already if its Secret was deleted.
 make_key() {
-  local id secret setting settings=("FASTPATH_ENDPOINTS=$FASTPATH_ENDPOINTS")
+  local id secret setting file settings=("FASTPATH_ENDPOINTS=$FASTPATH_ENDPOINTS")
   rm -f key
   if grep -q "^$2 " keys; then fastpath key replace "$2" --out key; else fastpath key create "${@:2}" --out key; fi
   read -r id secret <key
   settings+=("FASTPATH_KEY=$id $secret")
   [[ $1 == "$STATEFULSET-client" ]] && settings+=({FASTPATH_TLS_CA,AWS_CA_BUNDLE,NODE_EXTRA_CA_CERTS}"=/var/run/fastpath/ca.crt"
-    "AWS_ACCESS_KEY_ID=$id" "AWS_SECRET_ACCESS_KEY=$secret" AWS_{,DEFAULT_}REGION=us-east-1
+    "AWS_ACCESS_KEY_ID=$id" "AWS_SECRET_ACCESS_KEY=$secret" AWS_{,DEFAULT_}REGION=us-fastpath-1
     AWS_ENDPOINT_URL_DYNAMODB{,_STREAMS}"=https://$GATEWAY:7403")
-  for setting in "${settings[@]}"; do printf %s "${setting#*=}" >"${setting%%=*}"; done
+  for setting in "${settings[@]}"; do file=${setting%%=*} && printf %s "${setting#*=}" >"$file"; done
   create "$1" ca.crt "${settings[@]%%=*}"
 }
 
