@@ -102,7 +102,7 @@ class Namespace(contextlib.ExitStack):
 
     def processes(self, app="fastpath"):
         """Changes if a pod or its container restarts or ends."""
-        return {name: [each.get("containerID") for each in pod["status"].get("containerStatuses", [])]
+        return {name: (pod["metadata"]["uid"], *(each["restartCount"] for each in pod["status"].get("containerStatuses", [])))
                 for name, pod in self.pods(app).items() if "deletionTimestamp" not in pod["metadata"]}
 
     def await_pods(self, count, app="fastpath"):
@@ -162,7 +162,7 @@ class Namespace(contextlib.ExitStack):
     def writing(self):
         """An application writes meanwhile, also after the last step. No write may fail or get lost."""
         first = max(self.acknowledged, default=0) + 1
-        name = f"writer-{first}"
+        name = f"writer-{secrets.token_hex(2)}"
         self.start(name, ["python3", "-c", (ROOT / "tests/kubernetes/writer.py").read_text(), str(first)],
                    yaml.safe_load(manual.APPLICATION))
 
