@@ -55,6 +55,11 @@ def the_manifest_shrinks_safely_and_is_deleted_at_once(space):
         assert space.holders() == {f"fastpath-{number}" for number in range(3)}
         space.sh("kubectl scale statefulset fastpath --replicas 4")
         eventually("the drained pod has replicas again", lambda: len(space.holders()) == 4)
+        space.sh("kubectl delete rolebinding fastpath; kubectl scale statefulset fastpath --replicas 3")  # Now no hook knows the size.
+        space.await_pods(3)
+        assert len(space.holders()) == 3
+    space.sh(manual.APPLY + "kubectl scale statefulset fastpath --replicas 4")
+    space.await_pods(4)
     space.sh(f"kubectl delete -f {FILE}; kubectl wait --for delete pod -l app=fastpath --timeout 4m")  # A stuck hook takes five.
 
 

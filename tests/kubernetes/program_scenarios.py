@@ -55,8 +55,8 @@ def programs_work_and_their_bad_rollouts_stall(space):
     space.sh("kubectl exec postgres -- psql -h /tmp -U fastpath shop -c 'INSERT INTO orders VALUES (7)'")
     await_item(space, "orders", 7)
 
-    arguments = [word.replace("mailer", "nowhere") for word in more["triggers"]["mail"]["args"]]
-    stalls(space, "fastpath-trigger-mail", {"triggers": {"mail": {"args": arguments}}}, "nowhere")
+    arguments = [word.replace("8080", "8081") for word in more["triggers"]["mail"]["args"]]
+    stalls(space, "fastpath-trigger-mail", {"triggers": {"mail": {"args": arguments}}}, "8081")
     space.fastpath("""item put events '{"id":"welcome"}'""")
     space.await_log("mailer", "welcome")
 
@@ -68,14 +68,14 @@ def a_mirrors_bad_rollout_stalls(space):
     """Another table of the same cluster is its source."""
     space.install(replicas=1)
     space.fastpath("table create source --partition-key id:S --stream both")
-    arguments = ["--from-endpoint", f"https://fastpath-gateway.{space.name}.svc:7403", "--from-region", "us-east-1",
+    arguments = ["--from-endpoint", f"https://fastpath.{space.name}.svc:7403", "--from-region", "us-east-1",
                  "--from-ca", "/etc/fastpath/secrets/ca.crt", "--from-key-file", "/etc/fastpath/secrets/key"]
     space.sh("""kubectl create secret generic source --from-literal=ca.crt="$(kubectl exec fastpath-0 -- sh -c 'cat $TLS/ca.crt')" \\
                   --from-literal=key="$(kubectl exec fastpath-0 -- fastpath key create reader --read source)" """)
     mirror = {"table": "copy", "sourceTable": "source", "secret": "source", "args": arguments}
     space.sh("change -f -", yaml.safe_dump({"mirrors": {"copy": mirror}}))
-    wrong = [word.replace("fastpath-gateway", "nowhere") for word in arguments]
-    stalls(space, "fastpath-mirror-copy", {"mirrors": {"copy": {"args": wrong}}}, "nowhere")
+    wrong = [word.replace(":7403", ":7404") for word in arguments]
+    stalls(space, "fastpath-mirror-copy", {"mirrors": {"copy": {"args": wrong}}}, "7404")
     space.fastpath("""item put source '{"id":"moved"}'""")
     await_item(space, "copy", "moved")
 

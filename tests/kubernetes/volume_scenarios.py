@@ -48,6 +48,18 @@ def survivors_get_ready_and_recover_a_lost_majority(space):
         space.fastpath("cluster wait --nodes 3")
 
 
+def a_stopped_group_keeps_no_pod_away(space):
+    """Each group has one replica, so a lost volume stops some for good."""
+    space.install(config="replication_factor = 1\ngroups = 6\nlog.segment_bytes = 1048576")
+    space.fastpath("cluster balance")
+    assert len(space.holders()) == 3
+    status = space.status()
+    lost = next(node["client_address"].split(".")[0] for node in status["nodes"] if node["id"] != status["groups"][0]["leader_node"])
+    space.sh(f"kubectl delete pvc data-{lost} --wait=false; kubectl delete pod -l app=fastpath --now")
+    eventually("the others are ready", lambda: [is_ready(pod) for name, pod in space.pods().items() if name != lost] == [True] * 2)
+    assert any(group["leader_node"] == 0 for group in space.status(pod=int(lost == "fastpath-0"))["groups"])
+
+
 def install_and_copy(space, pods):
     """Stops the cluster, and returns another namespace with a copy of its volumes. That even has the same authority and node's key."""
     other = space.enter_context(Namespace("copy", space.log))
@@ -100,5 +112,5 @@ def a_cluster_moves_on_purpose(space):
         assert moved.status()["cluster_id"] == original["cluster_id"]
 
 
-SCENARIOS = [machines_with_local_disks_are_replaced_in_turn, survivors_get_ready_and_recover_a_lost_majority, a_clone_stays_a_clone,
-             a_cluster_moves_on_purpose]
+SCENARIOS = [machines_with_local_disks_are_replaced_in_turn, survivors_get_ready_and_recover_a_lost_majority,
+             a_stopped_group_keeps_no_pod_away, a_clone_stays_a_clone, a_cluster_moves_on_purpose]
