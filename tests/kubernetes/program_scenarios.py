@@ -8,8 +8,6 @@ from namespace import eventually, is_ready
 POSTGRES = """PATH=$PATH:$(echo /usr/lib/postgresql/*/bin)
 initdb --no-sync -D /tmp/db -U fastpath --auth-host scram-sha-256 --pwfile <(echo right)
 echo 'host all all all scram-sha-256' >>/tmp/db/pg_hba.conf
-echo 'CREATE DATABASE shop' | postgres --single -F -D /tmp/db postgres
-echo 'CREATE TABLE orders (id int PRIMARY KEY)' | postgres --single -F -D /tmp/db shop
 exec postgres -F -D /tmp/db -h '*' -k /tmp -c wal_level=logical -c max_slot_wal_keep_size=1GB"""
 MAILER = """import http.server
 class Hook(http.server.BaseHTTPRequestHandler):
@@ -34,6 +32,10 @@ def stalls(space, app, values, words):
     space.await_pods(len(before), app)
 
 
+def sql(space, statement):
+    space.sh(f"kubectl exec postgres -- psql -h /tmp -U fastpath shop -c '{statement}'")
+
+
 def await_item(space, table, key):
     eventually(f"{table} has {key}", lambda: space.run(f"kubectl exec fastpath-0 -- fastpath item get {table} --key {key}").returncode == 0)
 
@@ -44,6 +46,8 @@ def programs_work_and_their_bad_rollouts_stall(space):
     space.sh("kubectl create secret generic shop --from-literal={password=right,hook=0123456789abcdef0123456789abcdef}")
     space.claim("backups")
     space.install(replicas=1)
+    eventually("PostgreSQL serves", lambda: space.run("kubectl exec postgres -- createdb -h /tmp -U fastpath shop").returncode == 0)
+    sql(space, "CREATE TABLE orders (id int PRIMARY KEY)")
     space.fastpath("table create events --partition-key id:S --stream both")
     space.write("more.yaml", manual.MORE_VALUES)
     space.sh(manual.ADD_PROGRAMS)
@@ -52,7 +56,7 @@ def programs_work_and_their_bad_rollouts_stall(space):
 
     more = yaml.safe_load(manual.MORE_VALUES)
     stalls(space, "fastpath-pair", {"pair": {"config": more["pair"]["config"].replace("user=fastpath", "user=wrong")}}, '"wrong"')
-    space.sh("kubectl exec postgres -- psql -h /tmp -U fastpath shop -c 'INSERT INTO orders VALUES (7)'")
+    sql(space, "INSERT INTO orders VALUES (7)")
     await_item(space, "orders", 7)
 
     arguments = [word.replace("8080", "8081") for word in more["triggers"]["mail"]["args"]]

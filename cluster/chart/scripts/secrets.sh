@@ -41,9 +41,9 @@ make_node_secrets() {
 # make_key SECRET ID RIGHTS...: the cluster has the key already if its Secret was deleted.
 make_key() {
   local id secret setting file settings=("FASTPATH_ENDPOINTS=$FASTPATH_ENDPOINTS")
-  rm -f key
-  if grep -q "^$2 " keys; then fastpath key replace "$2" --out key; else fastpath key create "${@:2}" --out key; fi
-  read -r id secret <key
+  rm -f new.key
+  if grep -q "^$2 " keys; then fastpath key replace "$2" --out new.key; else fastpath key create "${@:2}" --out new.key; fi
+  read -r id secret <new.key
   settings+=("FASTPATH_KEY=$id $secret")
   [[ $1 == "$STATEFULSET-client" ]] && settings+=({FASTPATH_TLS_CA,AWS_CA_BUNDLE,NODE_EXTRA_CA_CERTS}"=/var/run/fastpath/ca.crt"
     "AWS_ACCESS_KEY_ID=$id" "AWS_SECRET_ACCESS_KEY=$secret" AWS_{,DEFAULT_}REGION=us-fastpath-1
@@ -55,8 +55,8 @@ make_key() {
 # restore_key SECRET ID RIGHTS...: a Secret outlives the volumes. A key that was revoked stays so.
 restore_key() {
   ! grep -q "^$2 " keys || return 0
-  fastpath key audit >audit
-  ! grep -q " revoke key $2\$" audit || return 0
+  fastpath key audit >changes
+  ! grep -q " revoke key $2\$" changes || return 0
   fetch "$1" FASTPATH_KEY
   fastpath key import FASTPATH_KEY "${@:3}"
 }
