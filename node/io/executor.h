@@ -65,7 +65,7 @@ class AsioExecutor final : public Executor {
   // Each asio handler keeps this lock while it touches the logic or one of its connections.
   // Tasks and timers have it already, and never run on a borrower's thread.
   [[nodiscard]] std::unique_lock<LogicMutex> Hold();
-  // Aborts if the caller lacks that lock while a borrower could come. Timers and connections call it.
+  // Aborts if the caller lacks that lock while a borrower could come. For timers and connections.
   void RequireLock() const;
   void AllowBorrowing() { lends_ = true; }  // Call it before any other thread uses the executor.
   // Runs short work on the calling thread, as if it were a task. It does nothing if the executor's
