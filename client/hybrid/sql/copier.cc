@@ -112,8 +112,9 @@ void SqlCopier::Saw(const SqlRound& round) {
   current_at_ = succeeded_at_ - round.copies().age;
   rows_ += round.rows();
   proven_ = proven_ || std::ranges::none_of(States(), [](const auto& copy) {
-              return copy.second == copy_state::kNew || copy.second == copy_state::kMissing ||
-                     copy.second == copy_state::kFailed;
+              const std::string& state = copy.second.state;
+              return state == copy_state::kNew || state == copy_state::kMissing ||
+                     state == copy_state::kFailed;
             });
 }
 
