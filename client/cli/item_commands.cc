@@ -261,8 +261,8 @@ void AddReturns(CLI::App* command, ItemArguments& arguments, std::vector<std::st
 }  // namespace
 
 void AddItemCommands(CLI::App& app, Context& context, Exit& exit) {
-  CLI::App* item = app.add_subcommand(
-      "item", "Query, scan, count, put, get, update, delete items; undo; batches");
+  CLI::App* item =
+      app.add_subcommand("item", "Query, scan, put, get, update, delete items; undo; batches");
   item->require_subcommand(1);
   item->fallthrough();
 

@@ -229,7 +229,12 @@ class Printer {
   }
 
   void WarnOfResult() {
-    if (count_ == 0 && scanned_ > 0) WarnOfComparedTypes(context_, table_.name(), filter_.proto());
+    if (scanned_ > 0 && !arguments_.where.empty()) {
+      WarnOfWhere(context_, table_.name(), (Condition(filter_) && Condition(of_keys_)).proto(),
+                  count_ > 0);
+    } else if (scanned_ > 0 && count_ == 0) {
+      WarnOfComparedTypes(context_, table_.name(), filter_.proto());
+    }
     if (count_ == 0 || arguments_.count) return;
     for (const std::string& name : unseen_) {
       PrintWarning(absl::StrCat("none of these items has the attribute \"", name, "\""));
@@ -563,7 +568,8 @@ void AddPageCommands(CLI::App* item, Context& context, Exit& exit) {
   command->callback([&context, &exit, query] { exit = Query(context, *query); });
 
   auto scan = std::make_shared<PageArguments>();
-  command = item->add_subcommand("scan", "The items of a whole table, in no useful order");
+  command = item->add_subcommand(
+      "scan", "The items of a whole table, in no useful order; or their --count");
   command->add_option("table", scan->table, "The table")->required();
   auto* segments =
       command->add_option("--segments", scan->segments, "Scan this many segments in parallel");

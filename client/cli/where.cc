@@ -1,6 +1,7 @@
 #include "client/cli/where.h"
 
 #include <algorithm>
+#include <iterator>
 #include <string_view>
 #include <utility>
 
@@ -11,11 +12,34 @@
 #include "client/partiql/key_ranges.h"
 #include "partition/expression/evaluate.h"
 #include "partition/expression/flat.h"
+#include "partition/expression/rules.h"
 #include "partition/model/codec.h"
 #include "partition/model/encoded.h"
 
 namespace fastpath::client::cli {
 namespace {
+
+// Empty for a test that has only a path.
+std::vector<const api::Operand*> OperandsOfTest(const api::Condition& test) {
+  if (test.has_comparison()) return {&test.comparison().left(), &test.comparison().right()};
+  if (test.has_between())
+    return {&test.between().operand(), &test.between().low(), &test.between().high()};
+  if (test.has_begins_with()) return {&test.begins_with().operand(), &test.begins_with().prefix()};
+  if (test.has_contains()) return {&test.contains().operand(), &test.contains().element()};
+  if (!test.has_in()) return {};
+  std::vector<const api::Operand*> operands = {&test.in().operand()};
+  for (const api::Operand& member : test.in().list()) operands.push_back(&member);
+  return operands;
+}
+
+// `'status' <> 'paid'` holds for every item.
+bool HasStringInPlaceOfName(const api::Condition* test) {
+  const std::vector<const api::Operand*> operands = OperandsOfTest(*test);
+  return std::ranges::all_of(operands, &api::Operand::has_value) &&
+         std::ranges::any_of(operands, [](const api::Operand* operand) {
+           return expression::TypeOf(operand->value()) == model::Type::kString;
+         });
+}
 
 absl::StatusOr<Conjuncts> ConjunctsOf(const std::string& text) {
   if (!model::IsUtf8(text)) return absl::InvalidArgumentError("it is not UTF-8");
@@ -28,9 +52,13 @@ absl::StatusOr<Conjuncts> ConjunctsOf(const std::string& text) {
         absl::StrCat(absl::StripPrefix(in.status().message(), partiql::kMalformed),
                      ". An example: \"total >= 100 AND city = 'Bonn'\""));
   }
-  const absl::Status valid =
-      expression::ValidateCondition(expression::Sendable(partiql::AllOf(where)));
+  const api::Condition all = partiql::AllOf(where);
+  const absl::Status valid = expression::ValidateCondition(expression::Sendable(all));
   if (!valid.ok()) return valid;
+  if (std::ranges::any_of(TestsOf(all), HasStringInPlaceOfName)) {
+    return absl::InvalidArgumentError(
+        "a test names no attribute. Single quotes make a string; a name has double quotes or none");
+  }
   return where;
 }
 
@@ -99,6 +127,21 @@ std::vector<const api::Condition*> TestsOf(const api::Condition& condition) {
     for (const api::Condition& part : next.any().list()) open.push_back(&part);
     if (next.has_not_()) open.push_back(&next.not_());
     if (!next.has_all() && !next.has_any() && !next.has_not_()) tests.push_back(&next);
+  }
+  return tests;
+}
+
+std::vector<ValueTest> ValueTestsOf(const api::Condition& condition, bool negated) {
+  if (condition.has_not_()) return ValueTestsOf(condition.not_(), !negated);
+  std::vector<ValueTest> tests;
+  for (const api::Condition& part :
+       (condition.has_all() ? condition.all() : condition.any()).list())
+    std::ranges::move(ValueTestsOf(part, negated), std::back_inserter(tests));
+  const std::vector<const api::Operand*> operands = OperandsOfTest(condition);
+  const bool differs = condition.has_comparison() && condition.comparison().op() == api::NE;
+  for (size_t i = 1; i < operands.size() && operands[0]->has_path(); ++i) {
+    absl::StatusOr<Value> value = model::DecodeValue(operands[i]->value());
+    if (value.ok()) tests.push_back({operands[0]->path(), *std::move(value), negated != differs});
   }
   return tests;
 }

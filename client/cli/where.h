@@ -27,6 +27,17 @@ std::vector<std::string> NamesInPlaceOfStrings(const Conjuncts& where, const std
 Condition ConditionOf(Conjuncts where);  // Absent without conjuncts.
 // The tests below the ANDs, ORs and NOTs. They point into the condition.
 std::vector<const api::Condition*> TestsOf(const api::Condition& condition);
+
+// A test of an attribute against one value.
+struct ValueTest {
+  api::Path path;
+  Value value;
+  // As `a <> 5` and `NOT a < 5`: it holds for any item that lacks the attribute or has another
+  // type.
+  bool excludes = false;
+};
+std::vector<ValueTest> ValueTestsOf(const api::Condition& condition, bool negated = false);
+
 // Moves the conjuncts that name one of the keys into the result. A query's filter cannot have them.
 Conjuncts TakeTestsOfKeys(Conjuncts& where, const model::KeySchema& keys);
 

@@ -352,6 +352,11 @@ void CsvReader::NoteTexts(const std::vector<ColumnGuess>& guesses) {
     if (const std::string why = guesses[i].WhyNoNumbers(); !why.empty()) {
       warnings.push_back(absl::StrCat("all cells of column \"", name, "\" become texts: ", why));
     }
+    if (example.starts_with("{\"") || example.starts_with("[\"") || example.starts_with("[{") ||
+        (example.starts_with('[') && example.ends_with(']'))) {
+      warnings.push_back(absl::StrCat("column \"", name, "\" looks like JSON. For maps and lists, ",
+                                      "import it with --types ", name, ":JSON"));
+    }
     if (name == table_.ttl_attribute() && !example.empty()) {
       warnings.push_back(absl::StrCat("these items will not expire: \"", name,
                                       "\" has texts, and a TTL is a number of seconds since 1970"));

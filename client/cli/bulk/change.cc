@@ -137,7 +137,7 @@ class BulkChange {
 
   void Note(const Result<WriteAnswer>& result, SavedChange& change) {
     if (result.ok() && result->item && *result->item != change.before)
-      return PutBack(*result->item);
+      return PutBack(*result->item, change);
     if (result.ok()) {
       change.state = SavedChange::State::kWritten;
       change.new_version = result->version;
@@ -161,11 +161,12 @@ class BulkChange {
   }
 
   // The item got an attribute just before its deletion, which the condition could not see.
-  void PutBack(const Item& item) {
+  void PutBack(const Item& item, SavedChange& change) {
     const Condition absent = AttrNotExists(Path({table_.partition_key().name()}));
     const Result<WriteAnswer> put = RunDespiteBudget<WriteAnswer>(
         1, [&](size_t) { return context_.client().Put(table_.name(), item, absent); })[0];
     if (put.ok()) return Spare(item, "it changed during its deletion, and was put back");
+    change.state = SavedChange::State::kWritten;  // It is deleted, so the undo must not skip it.
     NoteUnknown(item, put.failure(),
                 "it changed during its deletion, and could not be put back. It was " +
                     JsonWriter().Item(item, Dialect::kTyped).Take());
@@ -229,6 +230,19 @@ bool CheckUnseenNames(const BulkMatches& matches, const Conjuncts& where, const 
     }
   }
   return true;
+}
+
+// A negated test with a wrong type or name matches the very items that it should spare.
+bool CheckExclusions(const MistakenTests& mistaken) {
+  const std::string twin = mistaken.ExcludedTwin();
+  const std::string misspelling = mistaken.Misspelling(/*only_excluding=*/true);
+  if (!twin.empty()) {
+    PrintError("--where: nothing was changed, since a matching item has " + twin);
+  } else if (!misspelling.empty()) {
+    PrintError(absl::StrCat("--where: nothing was changed, since all matching items lack ",
+                            misspelling, " If not, test it with IS MISSING"));
+  }
+  return twin.empty() && misspelling.empty();
 }
 
 Exit AskBeforeChange(const Context& context, const BulkMatches& matches, bool updates, bool yes) {
@@ -306,14 +320,15 @@ Exit ChangeMatches(Context& context, const std::string& table, const std::string
       arguments.index.empty() ? nullptr : IndexNamed(*described, arguments.index);
   if (index == nullptr && !arguments.index.empty()) return kRefused;
   if (exit = CheckBulkChange(*described, update, arguments.save); exit != kOk) return exit;
-  BulkMatches matches;
+  const api::Condition all = partiql::AllOf(*conjuncts);
+  BulkMatches matches(all);
   const Result<Nothing> found =
       FindMatches(context.client(), *described, index, *conjuncts, matches);
   if (!found.ok()) return Report(context, found.failure());
-  if (!CheckUnseenNames(matches, *conjuncts, where)) return kRefused;
-  if (matches.count == 0) {
-    WarnOfComparedTypes(context, table, partiql::AllOf(*conjuncts));
-  } else {
+  if (!CheckUnseenNames(matches, *conjuncts, where) || !CheckExclusions(matches.mistaken))
+    return kRefused;
+  WarnOfWhere(context, table, all, matches.count > 0);
+  if (matches.count > 0) {
     NoteOtherStores(*described);
     if (update) WarnOfExpiry(context, table, *update);
   }

@@ -40,6 +40,7 @@ Result<Nothing> NoteMatches(Client& client, const api::Table& table, const api::
     const GetAnswer& got = (*read)[i];
     if (!got.item || !expression::Holds(where, *got.item)) continue;
     std::erase_if(matches.unseen, [&](const std::string& name) { return got.item->Find(name); });
+    matches.mistaken.See(*got.item);
     const absl::Status kept =
         matches.spool.Add(MakeItem({{"key", Value::Map(keys[i])}, {"version", got.version}}));
     if (!kept.ok()) return RefusalOf(kept);

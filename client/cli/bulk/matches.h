@@ -8,12 +8,16 @@
 
 #include "client/cli/context.h"
 #include "client/cli/item_spool.h"
+#include "client/cli/surprises.h"
 #include "client/cli/where.h"
 
 namespace fastpath::client::cli {
 
 struct BulkMatches {
-  ItemSpool spool;  // Each entry is {"key": M, "version": N}.
+  explicit BulkMatches(const api::Condition& where) : mistaken(where) {}
+
+  MistakenTests mistaken;  // It has seen each match.
+  ItemSpool spool;         // Each entry is {"key": M, "version": N}.
   uint64_t count = 0;
   std::optional<uint64_t> of_all;  // The table's items, if all were examined.
   std::set<std::string> unseen;    // Attributes of the condition that no match has.

@@ -211,6 +211,9 @@ Exit Run(Context& context, const ImportArguments& arguments) {
   Exit exit = kOk;
   context.background = true;
   const std::optional<api::Table> table = Describe(context, arguments.table, exit);
+  if (!table && context.reported && context.reported->code == api::TABLE_NOT_FOUND) {
+    PrintNote("import needs the table. Make it with `fastpath table create`; --like copies keys");
+  }
   if (!table) return exit;
   auto files = FindFiles(context, arguments.files);
   if (!files.ok()) {
@@ -222,6 +225,9 @@ Exit Run(Context& context, const ImportArguments& arguments) {
 
 constexpr char kFooter[] =
     R"help(An item replaces the table's whole item with the same key. Other items stay.
+The table must exist. This copies the keys and indexes from another cluster:
+  fastpath --profile=prod table describe orders |
+    fastpath --profile=dev table create orders --like -
 
 These formats are recognised automatically:
   JSON       one object per line, objects over several lines, or a list of them

@@ -1,5 +1,6 @@
 """A bulk change is killed, stopped or refused disk space at each of its syncs. strace injects the faults."""
 
+import contextlib
 import os
 import pathlib
 import signal
@@ -67,17 +68,32 @@ class Faults(Shop):
         self.do("item undo T old", "ends within a line", "no outcome for 50")
         self.assertEqual(self.contents(), self.before)
 
-    def test_changes_between_the_read_and_the_write(self):
-        for change in CHANGES:
-            command = [*self.strace("fdatasync:signal=STOP:when=2"), *self.words(f"item {change} --where 'id < 4' --yes --save old")]
-            trace = self.here / "trace"
-            trace.write_text("")
-            with subprocess.Popen(command, env=self.variables, cwd=self.here, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as running:
-                eventually("it has saved the batch", lambda trace=trace: "stopped by SIGSTOP" in trace.read_text())
-                self.load([{"id": 0, "a": 7}, {"id": 1, "a": 1, "new": 1}])
-                self.do("item delete T --key 2")
+    @contextlib.contextmanager
+    def stopped_before_its_writes(self, change):
+        command = [*self.strace("fdatasync:signal=STOP:when=2"), *self.words(f"item {change} --where 'id < 4' --yes --save old")]
+        trace = self.here / "trace"
+        trace.write_text("")
+        with subprocess.Popen(command, env=self.variables, cwd=self.here, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as running:
+            eventually("it has saved the batch", lambda: "stopped by SIGSTOP" in trace.read_text())
+            try:
+                yield running
+            finally:
                 os.kill(int(pathlib.Path(f"/proc/{running.pid}/task/{running.pid}/children").read_text(encoding="ascii")), signal.SIGCONT)
                 running.communicate()
+
+    def test_an_item_that_cannot_be_put_back_is_undone(self):
+        with self.stopped_before_its_writes("delete T") as running:
+            self.load([{"id": 1, "a": 1, "new": "text"}])
+            self.do("table add-index T by_new --partition-key new:N")  # From now on that item is refused.
+        self.assertEqual(running.returncode, 3)
+        self.assertEqual(self.quiet("item undo T old"), "restored 4 items\n")
+        self.assertEqual(self.contents(), self.before)
+
+    def test_changes_between_the_read_and_the_write(self):
+        for change in CHANGES:
+            with self.stopped_before_its_writes(change) as running:
+                self.load([{"id": 0, "a": 7}, {"id": 1, "a": 1, "new": 1}])
+                self.do("item delete T --key 2")
             self.assertEqual(running.returncode, 1)
             self.do("item undo T old")
             self.assertEqual(sorted(self.found("item scan T --where 'id < 4'"), key=lambda item: item["id"]),

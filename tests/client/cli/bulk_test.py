@@ -51,6 +51,19 @@ class Bulk(Shop):
             self.assertIn(text, terminal.shown)
         self.assertEqual((self.ids("--where 'b = 2'"), self.ids()), ([3, 4, 5], [0, 2, 3, 4, 5, 9]))
 
+    def test_a_mistaken_exclusion_changes_nothing(self):
+        self.fill([{"id": n, "zip": str(n), "total": n, "keep": n == 1, "address": {"city": "Bonn"}} for n in range(3)])
+        before = self.contents()
+        for where, said in {"zip <> 1": 'zip = "1", which is not 1', "NOT zip IN (7, 1)": 'zip = "1"', "keep <> 'true'": "keep = true",
+                            "NOT (total = '1.0' OR id = 2)": "total = 1,", "address.citty <> 'Bonn'": "Did you mean `city`",
+                            "NOT begins_with(Zip, '1')": "Did you mean `zip`"}.items():
+            for change in ("delete T", "update T --set a=1"):
+                self.do(f'item {change} --where "{where}" --yes', "nothing was changed", said, code=1)
+        self.do("item delete T --where \"'zip' <> '1'\" --yes", "names no attribute", code=2)
+        self.assertEqual(self.contents(), before)
+        for where, count in {"zip <> 1 AND zip <> '1'": 2, "zip = 1 OR zip = '1'": 1, "zip2 IS MISSING OR zip2 <> 'x'": 3}.items():
+            self.assertIn(f"updated {count} of", self.do(f'item update T --where "{where}" --set a=1 --yes'))
+
     def test_the_undo_spares_touched_items(self):
         self.fill([{"id": n, "a": 1, "gone": [n], "m": {"k": 1}} for n in range(8)])
         self.do("item update T --where 'id < 4' --add a=1 --remove gone --set m.k=x --set new=1 --save updated --yes")
@@ -85,7 +98,8 @@ class Bulk(Shop):
                         "--where TRUE --yes --if status=open", "--where TRUE --yes --condition ''", "--where TRUE --yes --index ''"):
             self.do(f"item delete T {options}", code=2)
         self.do("item delete T --where 'status <> \"test\"' --yes", "single quotes", "nothing was changed", code=1)
-        self.do("item delete T --where \"stauts <> 'test'\"", "no matching item has the attribute stauts", code=2)
+        self.do("item delete T --where \"stauts <> 'test'\" --yes", "Did you mean `status`", code=1)
+        self.do("item delete T --where \"kind <> 'test'\"", "no matching item has the attribute kind", code=2)
         self.do("item update T --where TRUE --yes", "nothing to change", code=2)
         self.do("item update T --where TRUE --yes --set id=2", code=2)
         self.do("item update T --where TRUE --yes --add status=2 --save new", '{"id":1}: spared', code=1)

@@ -30,6 +30,16 @@ class Where(Shop):
             self.do(f"item scan T --where {shlex.quote(where)}", "single quotes: 'open'")
         self.quiet("item scan T --where 'total > n'")
 
+    def test_a_wrong_type_or_name_gets_a_warning(self):
+        self.fill(ORDERS, KEYS)
+        for where, said in {"total <> '10'": "total has the type N", "address.citty <> 'Bonn'": "Did you mean `city`",
+                            "Total >= 100": "Did you mean `total`"}.items():
+            self.do(f"item scan T --count --where {shlex.quote(where)}", said)
+        self.do("item query T c1 --where \"n <> '4'\"", "n has the type N")
+        self.quiet("item scan T --where \"total <> 10 AND refunded <> TRUE AND NOT address.city = 'Bonn'\"")
+        for where in ("'total' > 5", "'status' IN ('open')", "begins_with('status', 'o')"):
+            self.do(f"item scan T --where {shlex.quote(where)}", "names no attribute", code=2)
+
     def test_queries(self):
         self.fill(ORDERS, KEYS)
         self.assertEqual(self.numbers("query T", "customer = 'c1' AND n > 10 AND status = 'open'"), [13, 19, 25])
@@ -80,7 +90,9 @@ class Where(Shop):
         self.do("export T all.csv --format csv", "--types only0:JSON,only1:JSON,zip:S")
         self.assertEqual(self.quiet("item scan T --where 'id = 699' --fields only1.k[0],id --format csv"), "only1.k[0],id\n699,699\n")
         self.do("table delete T")
+        self.do("import T all.csv", "table create", code=1)
         self.fill([])
+        self.do("import T all.csv", "--types only0:JSON")
         self.do("import T all.csv --types only0:JSON,only1:JSON,zip:S")
         self.assertEqual(self.contents(), before)
         self.load([{"id": {"N": "1"}, "zip": {"SS": ["a"]}}])
