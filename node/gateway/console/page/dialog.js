@@ -57,7 +57,7 @@ export function ask(visit, { title, action = "Save", danger = false, wide = fals
     form.classList.toggle("wide", wide);
     listen(form, { submit: () => run(() => work().then(close)), input: () => edited = keeps });
     form.append(el("div.heading", el("h2", title)), el("div.fields", parts), problem,
-      el("footer.end", button("Cancel", close), el(`button.${danger ? "danger" : "primary"}`, action)));
+      el("footer.end", button("Cancel", close, ".stops"), el(`button.${danger ? "danger" : "primary"}`, action)));
   }, () => false, () => edited);
 }
 

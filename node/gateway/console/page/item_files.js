@@ -3,7 +3,7 @@ import { el } from "./dom.js";
 import { isNumber } from "./filters.js";
 import { plain } from "./format.js";
 import { attribute } from "./item_changes.js";
-import { parseItem } from "./parse.js";
+import { parseItem, parseValue } from "./parse.js";
 
 const FORMULA = /^\s*[=+\-@]|^[\t\r]/; // A spreadsheet would run such a text.
 const URL_LASTS_MS = 60000;
@@ -15,6 +15,19 @@ export const jsonLines = (items) => items.map((item) => `${JSON.stringify(item)}
 /** @param {string} text @returns {string} */
 const csvCell = (text) => /[",\r\n]|^\s|\s$|^$/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
 
+// Whether a cell is a map, list or set, as a download writes them.
+/** @param {string} cell @returns {boolean} */
+export function isNested(cell) {
+  try {
+    return /^([{[]|<<)/.test(cell) && Boolean(parseValue(cell));
+  } catch {
+    return false;
+  }
+}
+
+/** @param {string} text @returns {boolean} */
+const looksLikeOtherType = (text) => isNumber(text) || text === "true" || text === "false" || isNested(text);
+
 // Also returns the columns that cannot be read back as they were.
 /** @param {object[]} items @param {string[]} keyNames @returns {{ lines: string[], lossy: string[] }} */
 export function csvLines(items, keyNames) {
@@ -25,7 +38,7 @@ export function csvLines(items, keyNames) {
   const cell = (value, name) => {
     if (!value) return "";
     if (value.N) return value.N;
-    if (value.S === undefined || FORMULA.test(value.S) || isNumber(value.S) && !keyNames.includes(name)) lossy.add(name);
+    if (value.S === undefined || FORMULA.test(value.S) || looksLikeOtherType(value.S) && !keyNames.includes(name)) lossy.add(name);
     return asText(value.S ?? value.B ?? plain(value).replace(/\n */g, ""));
   };
   const rows = [names.map(asText), ...items.map((item) => names.map((name) => cell(attribute(item, name), name)))];

@@ -14,11 +14,13 @@ import { tablePage } from "./table_page.js";
 import { undoList } from "./undo.js";
 import { upload } from "./upload.js";
 
-/** @param {import("./matches.js").Scope} scope @param {{ isEdited: () => boolean }} form @returns {Element} */
+// A deletion requires that the user has seen its items.
+/** @param {import("./matches.js").Scope} scope @param {{ isEdited: () => boolean, search: () => object }} form @returns {Element} */
 function matchButtons(scope, form) {
   const opener = (open) => () => scope.visit.attempt(async () => {
-    if (form.isEdited()) throw new Error("The form differs from the search that is shown. Press Find first.");
-    open(scope);
+    if (!form.isEdited()) return open(scope);
+    if (open === deleteMatches) throw new Error("The form differs from the search that is shown. Press Find first.");
+    return form.reportValidity() && open({ ...scope, search: form.search() });
   });
   return el("div.row.matches", button("Count", opener(countMatches)), button("Download", opener(downloadMatches)),
     button("Delete matches", opener(deleteMatches), ".bad"));

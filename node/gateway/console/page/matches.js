@@ -6,7 +6,7 @@ import { unprotected } from "./empty_table.js";
 import { choice } from "./fields.js";
 import { Placeholders, filtersOf } from "./filters.js";
 import { bytes, count, plural, visible } from "./format.js";
-import { attribute, conditionFailed, keyOf, readItem } from "./item_changes.js";
+import { attribute, changedNames, conditionFailed, keyOf, readItem } from "./item_changes.js";
 import { csvLines, jsonLines, saveFile } from "./item_files.js";
 import { indexesOf, keysOf } from "./schema.js";
 import { reader, searchInWords } from "./search.js";
@@ -27,6 +27,10 @@ function matchReader({ described, search }, more = {}) {
   const isGlobal = described.GlobalSecondaryIndexes?.some(({ IndexName }) => IndexName === search.index);
   return reader(described, search, { ConsistentRead: !isGlobal, ...more });
 }
+
+/** @param {Scope} scope @returns {boolean} */
+const findsWholeItems = ({ described, search }) =>
+  (indexesOf(described).find(({ IndexName }) => IndexName === search.index)?.Projection.ProjectionType ?? "ALL") === "ALL";
 
 /** @param {Scope} scope @returns {Element} */
 function subjectOf({ described, search }) {
@@ -73,10 +77,9 @@ export function countMatches(scope) {
 
 /** @param {Scope} scope @returns {void} */
 export function downloadMatches(scope) {
-  const { visit, table, described, search } = scope;
+  const { visit, table } = scope;
   const [format, status] = [choice("Format", FORMATS), el("strong", { role: "status" })];
-  const projection = indexesOf(described).find(({ IndexName }) => IndexName === search.index)?.Projection.ProjectionType ?? "ALL";
-  const parts = [subjectOf(scope), projection !== "ALL" && el("p.warn", "This index has only some of the items' attributes."), format,
+  const parts = [subjectOf(scope), !findsWholeItems(scope) && el("p.warn", "This index has only some of the items' attributes."), format,
     quiet("CSV has no types, and puts ' before a text that a spreadsheet would take for a formula."), status];
   ask(visit, { title: "Download", action: "Download", keeps: false }, parts, async () => {
     const { items } = await collect(scope, status) ?? {};
@@ -108,12 +111,17 @@ async function deleteAll(scope, items, status) {
   const check = searchInWords(described, search) ? sameTable(table) : unprotected(table);
   try {
     await eachItem(items, () => status.isConnected, check, async (listed) => {
-      const whole = search.index ? await readItem(table, listed) : listed; // The undo needs it if the answer is lost.
-      await write("DeleteItem", deletionOf(scope, listed)).then((answer) => deleted.push(answer.Attributes), (error) => {
-        if (error.unsure && whole) unsure.push(whole);
-        if (!conditionFailed(error)) throw error;
+      // No condition can see a new attribute. The undo also needs the whole item if the answer is lost.
+      const whole = await readItem(table, listed);
+      if (!whole || findsWholeItems(scope) && changedNames(listed, whole).length > 0) {
         spared++;
-      });
+      } else {
+        await write("DeleteItem", deletionOf(scope, listed)).then((answer) => deleted.push(answer.Attributes), (error) => {
+          if (error.unsure) unsure.push(whole);
+          if (!conditionFailed(error)) throw error;
+          spared++;
+        });
+      }
       status.textContent = result();
     });
   } finally {
@@ -137,8 +145,8 @@ export function deleteMatches(scope) {
       }),
     });
     form.append(el("div.heading", el("h2", "Delete matches")), el("div.fields", subjectOf(scope), status,
-      quiet("An item stays if one of its values changes first. Cancel stops it. Undo works until you reload or close this tab.")), problem,
-    el("footer.end", button("Cancel", close), confirm));
+      quiet(`An item stays if ${findsWholeItems(scope) ? "it" : "one of its values in this index"} changes first. Cancel stops it. ` +
+        "Undo works until you reload or close this tab.")), problem, el("footer.end", button("Cancel", close, ".stops"), confirm));
     queueMicrotask(() => collect(scope, status, DELETED_LIMIT).then((found) => {
       if (!found) return;
       ({ items } = found);

@@ -37,18 +37,19 @@ function keyFields(keys, search) {
   };
 }
 
-// The form's `isEdited` tells whether its fields differ from the search.
+// The form's `isEdited` tells whether its fields differ from the search. Its `search` is the one that they describe.
 export function searchForm(described, search, go) {
   const index = choice("Index", [["", "None"], ...indexesOf(described).map(({ IndexName }) => [IndexName, IndexName])], search.index);
   const keys = keyFields(keysOf(described, search.index), search);
   const filters = fieldList("filter", filterField, filtersOf(search));
-  const find = (more) => go("items", {
-    table: search.table, index: index.read(), ...more, filters: filters.read().length > 0 && JSON.stringify(filters.read()),
+  const searchOf = (more) => ({
+    table: search.table, index: index.read(), ...more, filters: filters.read().length > 0 ? JSON.stringify(filters.read()) : undefined,
   });
+  const find = (more) => go("items", searchOf(more));
   listen(index.input, { change: () => find({}) });
   const fieldsAsText = () => JSON.stringify([readAll(keys), filters.read()]);
   const first = fieldsAsText();
-  const form = el("form.fields", { isEdited: () => fieldsAsText() !== first },
+  const form = el("form.fields", { isEdited: () => fieldsAsText() !== first, search: () => searchOf(readAll(keys)) },
     row(index, Object.values(keys), el("button.primary", "Find")), filters);
   return listen(form, { submit: () => find(readAll(keys)) });
 }

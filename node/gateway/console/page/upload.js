@@ -5,20 +5,27 @@ import { choice, row } from "./fields.js";
 import { isNumber, typedValue } from "./filters.js";
 import { bytes, count, plural, quoted, visible } from "./format.js";
 import { attribute, putNew } from "./item_changes.js";
-import { itemsOfJsonLines, rowsOfCsv } from "./item_files.js";
+import { isNested, itemsOfJsonLines, rowsOfCsv } from "./item_files.js";
+import { parseValue } from "./parse.js";
 import { TYPE_NAMES } from "./schema.js";
 import { eachItem } from "./walk.js";
 import { sameTable } from "./write.js";
 
 const FILE_LIMIT_BYTES = 64 << 20;
-const COLUMN_TYPES = Object.entries({ ...TYPE_NAMES, BOOL: "boolean" });
+const COLUMN_TYPES = Object.entries({ ...TYPE_NAMES, BOOL: "boolean", JSON: "JSON" });
 const EXACT_NUMBER = /^-?(0|[1-9]\d*)(\.\d+)?$/; // 007 and +49 would lose a character as numbers.
 
 /** @typedef {{ parts: Element[], items: () => object[] }} Loaded */
 
 /** @param {string[]} cells @returns {string} */
 const guessType = (cells) => cells.length === 0 ? "S" : cells.every((cell) => EXACT_NUMBER.test(cell) && isNumber(cell)) ? "N"
-  : cells.every((cell) => cell === "true" || cell === "false") ? "BOOL" : "S";
+  : cells.every((cell) => cell === "true" || cell === "false") ? "BOOL" : cells.every(isNested) ? "JSON" : "S";
+
+/** @param {string} type @param {string} cell @returns {object} */
+function valueOfCell(type, cell) {
+  if (type === "N" && !isNumber(cell.trim())) throw new Error(`${quoted(cell)} is not a number.`);
+  return type === "JSON" ? parseValue(cell) : typedValue(type, cell);
+}
 
 /** @param {string} text @param {object} described @returns {Loaded} */
 function loadCsv(text, { AttributeDefinitions: keys }) {
@@ -28,8 +35,11 @@ function loadCsv(text, { AttributeDefinitions: keys }) {
   const entryOf = (cell, place, number) => {
     const type = types[place].read();
     if (cell === undefined || !cell && type !== "S") return [];
-    if (type === "N" && !isNumber(cell.trim())) throw new Error(`Row ${number + 2} of the file: ${quoted(cell)} is not a number.`);
-    return [[names[place], typedValue(type, cell)]];
+    try {
+      return [[names[place], valueOfCell(type, cell)]];
+    } catch (error) {
+      throw new Error(`Row ${number + 2} of the file, under ${quoted(names[place])}: ${error.message}`);
+    }
   };
   return {
     parts: [row(types)],

@@ -41,6 +41,9 @@ export const matchSteps = {
     }
     await press("Delete matches");
     await sees("#problem", "Press Find first");
+    await press("Count");
+    await sees("dialog", "5 of 20 examined items match");
+    await page.keyboard.press("Escape");
     await press("Find");
     await sees("footer", "5 items of 20");
     assert.deepEqual((await column(1)).sort(), ["c10", "c12", "c14", "c16", "c18"]);
@@ -129,6 +132,12 @@ export const matchSteps = {
     assert.deepEqual(byId(stored("laptop").filter(({ id }) => ["7", "8", "c1"].includes(id.S))), [
       { id: { S: "7" }, zip: { S: "01067" }, n: { N: "1.5" }, note: { S: 'a,"b"\nc' } },
       { id: { S: "8" }, zip: { S: "2" }, note: { S: "" } }, sale(1)]);
+    await upload('id,m\n7,[]\nc2,"{""city"": <<1>>}"\n');
+    await field("Type of m").waitFor();
+    fastpath("item delete laptop --key c2");
+    await press("Add items");
+    await sees("#notice", "Added 1 of 2 items");
+    assert.deepEqual(stored("laptop").find(({ id }) => id.S === "c2").m, { M: { city: { NS: ["1"] } } });
     for (const [text, problem] of [["id,n\na,1,2\n", "Row 2"], ["id;n\na;1\n", 'the key "id"'], ['{"id": "a"}', "not DynamoDB JSON"]]) {
       await upload(text);
       await press("Add items");
@@ -142,18 +151,18 @@ export const matchSteps = {
     await press("Delete matches");
     await sees("dialog", "7 of 20 examined items match");
     await picture("delete-matches");
-    const changed = [{ ...sale(3), total: { N: "1" } }, { ...sale(6), keep: { BOOL: true } }];
-    put("sales", ...changed, { ...sale(9), more: { N: "1" } });
+    const changed = [{ ...sale(3), total: { N: "1" } }, { ...sale(6), keep: { BOOL: true } }, { ...sale(9), paid: { N: "1" } }];
+    put("sales", ...changed);
     await press("Delete 7 items");
-    await sees(".undo", "Deleted 5 of 7 items. Spared 2");
+    await sees(".undo", "Deleted 4 of 7 items. Spared 3");
     await picture("undo");
-    assert.equal(stored("sales").length, 15);
+    assert.equal(stored("sales").length, 16);
     put("sales", { id: { S: "c0" } });
     await visit("tables");
     await visit("items", { table: "sales" });
     await press("Undo");
-    await sees(".undo", "Put back 4 of 5 items. The keys of the others exist again");
-    const kept = [{ id: { S: "c0" } }, ...changed, { ...sale(9), more: { N: "1" } }];
+    await sees(".undo", "Put back 3 of 4 items. The keys of the others exist again");
+    const kept = [{ id: { S: "c0" } }, ...changed];
     assert.deepEqual(byId(stored("sales")), byId([...kept, ...SALES.filter(({ id }) => !kept.some((item) => item.id.S === id.S))]));
     await press("Dismiss");
     put("sales", ...SALES);
