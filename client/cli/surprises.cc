@@ -404,4 +404,12 @@ std::string MistakenTests::Misspelling(bool only_excluding) const {
   return "";
 }
 
+std::set<std::string> MistakenTests::UnseenInnerPaths() const {
+  std::set<std::string> paths;
+  for (const Watched& each : watched_) {
+    if (!each.seen && each.test.path.steps_size() > 1) paths.insert(DottedPath(each.test.path));
+  }
+  return paths;
+}
+
 }  // namespace fastpath::client::cli

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <CLI/CLI.hpp>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -46,6 +47,8 @@ class MistakenTests {
   std::string ExcludedTwin() const;
   // No item has a tested attribute, and one has a similar name in its place.
   std::string Misspelling(bool only_excluding) const;
+  // The tested paths into maps and lists that no item has.
+  std::set<std::string> UnseenInnerPaths() const;
 
  private:
   struct Watched {

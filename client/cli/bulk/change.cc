@@ -229,6 +229,8 @@ bool CheckUnseenNames(const BulkMatches& matches, const Conjuncts& where, const 
       PrintWarning(absl::StrCat("no matching item has the attribute ", name));
     }
   }
+  for (const std::string& path : matches.mistaken.UnseenInnerPaths())
+    PrintWarning("no matching item has the path " + path);
   return true;
 }
 

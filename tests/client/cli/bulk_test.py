@@ -60,6 +60,7 @@ class Bulk(Shop):
             for change in ("delete T", "update T --set a=1"):
                 self.do(f'item {change} --where "{where}" --yes', "nothing was changed", said, code=1)
         self.do("item delete T --where \"'zip' <> '1'\" --yes", "names no attribute", code=2)
+        self.do("item delete T --where \"address.town <> 'Bonn'\"", "no matching item has the path address.town", code=2)
         self.assertEqual(self.contents(), before)
         for where, count in {"zip <> 1 AND zip <> '1'": 2, "zip = 1 OR zip = '1'": 1, "zip2 IS MISSING OR zip2 <> 'x'": 3}.items():
             self.assertIn(f"updated {count} of", self.do(f'item update T --where "{where}" --set a=1 --yes'))
