@@ -617,9 +617,12 @@ int CheckFiles(const Config& config) {
   status.Update(OpenBackupStorage(config).status());
   status.Update(dev::CheckUnmarked(config.data));
   status.Update(ReadHeldVersion(config.data).status());
-  status.Update(ReadPodSettings().status());
+  const absl::StatusOr<PodSettings> pod = ReadPodSettings();
+  status.Update(pod.status());
+  const int failure = status.ok() ? 1 : 2;
+  if (status.ok() && pod->check_remotes) status = CheckRemotes(config);
   if (!status.ok()) std::fprintf(stderr, "fastpathd: %s\n", std::string(status.message()).c_str());
-  return status.ok() ? 0 : 2;
+  return status.ok() ? 0 : failure;
 }
 
 int PrintAndEnd(const CommandLine& line) {

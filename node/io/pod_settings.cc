@@ -11,11 +11,19 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
+#include "client/internal/core.h"
 #include "node/environment/identity.h"
+#include "node/io/backup_storage.h"
+#include "node/io/clock.h"
+#include "node/io/region_access.h"
+#include "node/regions/client_ports.h"
+#include "partition/auth/credentials.h"
 #include "storage/read_only.h"
 
 namespace fastpath::node {
 namespace {
+
+constexpr Micros kRegionCheckTimeout_us = 10'000'000;
 
 std::string PodVariable(const char* name) {
   const char* value = std::getenv(name);
@@ -79,12 +87,62 @@ std::string MoveInWords(const std::string& from, const std::string& to) {
   return absl::StrCat(old_form, "=", new_form);
 }
 
+absl::Status CheckBackupBucket(const Config& config) {
+  if (!client::backup::IsS3Name(config.gateway.backup_folder)) return absl::OkStatus();
+  const auto storage = OpenBackupStorage(config);
+  if (!storage.ok()) return storage.status();
+  const absl::Status listed =
+      storage->below_encryption->List(storage->folder.name(), client::backup::kLockName).status();
+  if (listed.ok() || absl::IsNotFound(listed)) return absl::OkStatus();
+  return absl::UnavailableError(absl::StrCat("backup.folder: ", listed.message()));
+}
+
+api::Reply AskRegionForItsName(const RegionOptions& region, const std::string& name) {
+  const RegionPeer& peer = region.peers.at(name);
+  AsioExecutor loop;
+  SystemClock system_clock;
+  SystemRandom system_random;
+  ClientClock clock(&system_clock);
+  ClientRandom random(&system_random);
+  ClientExecutor executor(&loop);
+  TcpRegionAccess access(&region, &loop);
+  const auto dialer = access.NewDialer(name);
+  client::Options options;
+  options.endpoints = peer.endpoints;
+  client::internal::Core core(options, {&clock, &random, &executor, dialer.get()});
+  api::Reply reply;
+  loop.Post([&] {
+    if (auto key = auth::ParseCredentials(peer.access_key); key.ok())
+      core.SignInAs(*std::move(key));
+    api::Request request;
+    request.mutable_status()->set_region_only(true);
+    core.Call(std::move(request), client::internal::Target::Any(), kRegionCheckTimeout_us,
+              [&](client::internal::Answer&& answer) {
+                reply = std::move(answer.reply);
+                loop.Stop();
+              });
+  });
+  loop.Run();
+  return reply;
+}
+
+// Regions are set up one after the other, so the peer may have no name yet.
+absl::Status CheckRegionLogin(const RegionOptions& region, const std::string& name) {
+  const api::Reply reply = AskRegionForItsName(region, name);
+  const std::string& told = reply.status().region();
+  if (reply.code() == api::OK && (told.empty() || told == name)) return absl::OkStatus();
+  return absl::UnavailableError(
+      absl::StrCat("region.peers.", name, ": ",
+                   reply.code() == api::OK ? "this is the region " + told : reply.message()));
+}
+
 }  // namespace
 
 absl::StatusOr<PodSettings> ReadPodSettings() {
   PodSettings settings;
   absl::Status status = ReadPodSwitch("FASTPATH_READY_WITH_DATA", settings.ready_with_data);
   status.Update(ReadPodSwitch("FASTPATH_PIN_ADDRESS", settings.pin_address));
+  status.Update(ReadPodSwitch("FASTPATH_CHECK_REMOTES", settings.check_remotes));
   if (!status.ok()) return status;
   const std::string move = PodVariable("FASTPATH_MOVED_FROM");
   if (move.empty()) return settings;
@@ -115,6 +173,15 @@ absl::Status CheckPinnedAddress(const PodSettings& settings, const Config& confi
       ". If it is a copy, make it a cluster of its own with `fastpathd recover`. If the node has "
       "moved and will never run at the old address again, set FASTPATH_MOVED_FROM=",
       MoveInWords(*recorded, own)));
+}
+
+absl::Status CheckRemotes(Config config) {
+  config.s3.attempts = 2;
+  absl::Status status = CheckBackupBucket(config);
+  for (const auto& [name, peer] : config.node.region.peers) {
+    if (status.ok()) status = CheckRegionLogin(config.node.region, name);
+  }
+  return status;
 }
 
 }  // namespace fastpath::node

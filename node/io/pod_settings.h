@@ -14,6 +14,7 @@ namespace fastpath::node {
 struct PodSettings {
   bool ready_with_data = false;
   bool pin_address = false;
+  bool check_remotes = false;
   // Peer addresses. Both have one '*' for the same text, or none. Empty: there was no move.
   std::string moved_from;
   std::string moved_to;
@@ -24,5 +25,9 @@ absl::StatusOr<PodSettings> ReadPodSettings();
 // Fails if the address is pinned, and the data folder belongs to another one. It only reads the
 // store, which must not be open.
 absl::Status CheckPinnedAddress(const PodSettings& settings, const Config& config);
+
+// Lists the backup folder in S3, and signs in to each other region. Fails if one of them refuses or
+// does not answer.
+absl::Status CheckRemotes(Config config);
 
 }  // namespace fastpath::node

@@ -5,12 +5,15 @@ FASTPATH_LAST_RELEASE may name the programs of the last release.
 
 import contextlib
 import hashlib
+import http.server
 import json
 import os
 import pathlib
 import re
 import shutil
+import subprocess
 import sys
+import threading
 import unittest
 
 sys.path.insert(1, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
@@ -290,6 +293,52 @@ class Clones(Pods):
         pod.end()
         pod.peer = pod.peer.replace("127.0.1.", "127.0.2.")
         pod.start(FASTPATH_PIN_ADDRESS="").gets_ready()
+
+
+class OneBucket(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        code, body = 200, "<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>"
+        if "Credential=right/" not in self.headers["Authorization"]:
+            code, body = 403, "<Error><Code>InvalidAccessKeyId</Code></Error>"
+        elif not self.path.startswith("/backups"):
+            code, body = 404, "<Error><Code>NoSuchBucket</Code></Error>"
+        self.send_response(code)
+        self.end_headers()
+        self.wfile.write(body.encode())
+
+    def log_message(self, *_):
+        pass
+
+
+class Remotes(Pods):
+    def key(self, name):
+        file = self.here / name
+        file.write_text(f"{name} {hashlib.sha1(name.encode()).hexdigest()}\n")
+        file.chmod(0o600)
+        return file
+
+    def expect(self, config, fault):
+        (self.here / "toml").write_text(config)
+        for switch, words in (("1", fault), ("0", "")):
+            done = subprocess.run([BIN / "fastpathd", "check", "--config", self.here / "toml", "--data", self.here / "data"],
+                                  env={"FASTPATH_CHECK_REMOTES": switch}, capture_output=True, text=True, check=False)
+            self.assertEqual(done.returncode, int(bool(words)), done.stderr)
+            self.assertIn(words, done.stderr)
+
+    def test_the_check_finds_a_wrong_bucket_or_key(self):
+        server = self.enterContext(http.server.HTTPServer(("127.0.0.1", 0), OneBucket))
+        threading.Thread(target=server.serve_forever).start()
+        self.addCleanup(server.shutdown)
+        for bucket, key, fault in (("backups", "right", ""), ("other", "right", "NoSuchBucket"), ("backups", "wrong", "InvalidAccessKeyId")):
+            self.expect(f'backup.folder = "s3://{bucket}/a"\ns3.endpoint = "http://127.0.0.1:{server.server_port}"\n'
+                        f's3.credentials_file = "{self.key(key)}"', fault)
+
+    def test_the_check_finds_a_wrong_region_or_key(self):
+        west = self.site(1, 1, seeds=1)[0]
+        west.start("--region=west", "--require-keys", f"--admin-key-file={self.key('right')}").gets_ready()
+        for name, key, fault in (("west", "right", ""), ("north", "right", "this is the region west"), ("west", "wrong", "peers.west: ")):
+            self.expect(f'region.name = "east"\n[region.peers.{name}]\nendpoints = ["{west.endpoint}"]\n'
+                        f'access_key_file = "{self.key(key)}"', fault)
 
 
 if __name__ == "__main__":
