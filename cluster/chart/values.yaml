@@ -15,6 +15,7 @@ storage:
 config: |
   log_level = "warn"
 secret: ""  # A Secret with the files that `config` names. They appear in /etc/fastpath/secrets.
+checkRemotes: true  # A pod with changed settings starts only once S3 and the other regions accept them.
 holdVersion: ""  # A command version to hold, or 0 to end the hold. Empty changes nothing.
 movedFrom: ""  # After a move to another namespace or name: the text that the pods print.
 

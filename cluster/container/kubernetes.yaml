@@ -158,6 +158,9 @@ spec:
             - {name: HOLD_VERSION, value: ""}
             - {name: FASTPATH_READY_WITH_DATA, value: "1"}
             - {name: FASTPATH_PIN_ADDRESS, value: "1"}
+            # 0: a pod starts with changed settings even if S3 or another region does not accept them.
+            - {name: FASTPATH_CHECK_REMOTES, value: "1"}
+            - {name: FEWEST_PODS, value: "3"}
             - {name: STATEFULSET, value: fastpath}
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
@@ -196,9 +199,31 @@ spec:
               }
               # own_id: if the pod has lost a volume, the lost node has the same address.
               own_id() { fastpath cluster status | sed -n "s/^\([0-9]*\)  *$HOST:7400 .* up\$/\1/p" | grep .; }
+              # prove_settings FLAG...: with changed settings, waits until S3 and the other regions accept them. So a bad rollout stalls.
+              # It waits only while the other pods serve every group, so that no outage elsewhere can stop this cluster.
+              prove_settings() {
+                local sum code unhealthy=0
+                while
+                  sum=$({ echo "$CONFIG" && grep -o "$SECRETS/[^\"']*" "$CONFIG"; } | xargs cat 2>/dev/null | sha256sum)
+                  [[ -s $DATA/SETTINGS && $(<"$DATA/SETTINGS") != "$sum" ]]
+                do
+                  if timeout 20 fastpathd check "$@"; then break; else code=$?; fi
+                  ((code != 2)) || return 0 # The node will refuse them too.
+                  if curl --silent --fail --insecure --noproxy '*' --max-time 3 "https://$STATEFULSET-gateway.$NAMESPACE.svc:7403/" >/dev/null; then
+                    echo 'This pod waits until its new settings work. To start it anyway, set FASTPATH_CHECK_REMOTES to 0 (checkRemotes=false).' >&2
+                    unhealthy=0
+                  elif ((++unhealthy == 3)); then
+                    echo 'The cluster needs this pod, so it starts although its new settings do not work.' >&2
+                    return 0
+                  fi
+                  sleep 2
+                done
+                echo "$sum" >"$DATA/SETTINGS" || true # The disk may be full.
+              }
               # A removed node's pod stays out. The next pod on its volume joins as a new node.
               [[ ! -e $DATA/REMOVED || -e /var/tmp/started ]] || rm -rf "${DATA:?}"/{engine,log,DRAINED,REMOVED}
               touch /var/tmp/started
+              trap 'exit 0' TERM # Process 1 would ignore it.
               if [[ $HOLD_VERSION == 0 ]]; then
                 rm -f "$DATA/HOLD_VERSION"
               elif [[ $HOLD_VERSION ]]; then
@@ -209,23 +234,32 @@ spec:
                 (until id=$(own_id) && fastpath cluster add --no-wait "$id"; do sleep 1; done; rm "$DATA/DRAINED") &
               fi
               
-              seeds=$STATEFULSET-0.$DOMAIN:7401,$STATEFULSET-1.$DOMAIN:7401,$STATEFULSET-2.$DOMAIN:7401
+              # The first pod creates a cluster only if all pods are empty. Any of them may have the data.
+              pods=3
               if [[ $POD == "$STATEFULSET-0" ]]; then
-                set -- --bootstrap ${DATA_GROUPS:+--groups "$DATA_GROUPS"}
+                set -- ${DATA_GROUPS:+--groups "$DATA_GROUPS"}
                 for _ in 1 2 3; do pods=$(wanted_pods) && break; sleep 1; done
-                [[ $pods ]] || echo 'Kubernetes did not tell the number of pods, so a new cluster waits for three' >&2
-                [[ $pods != 1 ]] || seeds=''
+                [[ $pods ]] || { echo 'Kubernetes did not tell the number of pods, so this pod assumes three' >&2 && pods=3; }
+                ((pods >= FEWEST_PODS)) || pods=$FEWEST_PODS
+                if [[ ${FOUNDED-} ]]; then
+                  echo 'This release has had a cluster, so an empty volume creates no other. To begin without data, uninstall and install it.' >&2
+                else
+                  set -- "$@" --bootstrap
+                fi
               fi
+              seeds=$(seq -s , -f "$STATEFULSET-%g.$DOMAIN:7401" 0 $((pods - 1)))
               own=$TLS/node
               [[ -e $own.crt ]] || own=$TLS/tls
               [[ ! -e $TLS/ca.crl ]] || set -- "$@" --tls-crl "$TLS/ca.crl"
               if [[ $POD_IP == *:* ]]; then ip=${LISTEN_IP:-[::]}; else ip=${LISTEN_IP:-0.0.0.0}; fi
-              exec fastpathd "$@" --config "$CONFIG" --data "$DATA" --host "$MACHINE" ${ZONE:+--zone "$ZONE"} ${seeds:+--seed "$seeds"} \
+              set -- "$@" --config "$CONFIG" --data "$DATA" --host "$MACHINE" ${ZONE:+--zone "$ZONE"} --seed "$seeds" \
                 --client-listen "$ip:7400" --client-advertise "$HOST:7400" \
                 --peer-listen "$ip:7401" --peer-advertise "$HOST:7401" \
                 --http-listen "$ip:7402" --http-advertise "$HOST:7402" --gateway-listen "$ip:7403" \
                 --tls-ca "$TLS/ca.crt" --tls-cert "$own.crt" --tls-key "$own.key" \
                 --admin-key-file "$FASTPATH_KEY_FILE" --require-keys --require-tls
+              prove_settings "$@"
+              exec fastpathd "$@"
             - fastpath
           lifecycle:
             preStop:
@@ -254,6 +288,7 @@ spec:
                     own_id() { fastpath cluster status | sed -n "s/^\([0-9]*\)  *$HOST:7400 .* up\$/\1/p" | grep .; }
                     # A surplus pod is drained, for as long as its grace period allows. A pod that will return waits up to five
                     # minutes until every group can do without it. On SIGTERM, which follows, the node hands its leadership over.
+                    [[ $(</proc/1/comm) != bash ]] || exit 0 # The node has not started.
                     while true; do
                       if ! pods=$(wanted_pods); then
                         getent hosts "$DOMAIN" || exit 0 # The Service was deleted too.

@@ -23,7 +23,10 @@ def one_pod_keeps_its_secrets_and_data(space):
     space.sh(manual.INSTALL)
     space.check_ledger()
 
-    space.sh("helm uninstall fastpath --wait; kubectl delete pvc data-fastpath-0")
+    space.sh("kubectl delete pvc data-fastpath-0 --wait=false; kubectl delete pod fastpath-0")
+    space.await_log("fastpath-0", "To begin without data, uninstall and install it")
+    space.await_log("fastpath-0", "join_waits")
+    space.sh("helm uninstall fastpath --wait; kubectl wait --for delete pod -l app=fastpath --timeout 4m")
     space.sh(manual.INSTALL)
     space.create_ledger()
     space.acknowledged = set()
@@ -61,6 +64,7 @@ def sizes_change_only_on_purpose(space):
         eventually("the new pods have replicas", lambda: len(space.holders()) == 5)
         five = space.processes()
         space.refuses("helm upgrade fastpath cluster/chart -f values.yaml", "confirmShrink=5-to-3")
+        space.refuses("helm upgrade fastpath cluster/chart --set replicas=5,storage.size=1Gi", "no longer have config")
         space.refuses("change --set replicas=3,confirmShrink=4-to-3", "confirmShrink=5-to-3")
         space.refuses("helm rollback fastpath 1 --timeout 15m", "No pod was changed")
         space.sh("helm rollback fastpath 2 --timeout 15m")
@@ -73,6 +77,8 @@ def sizes_change_only_on_purpose(space):
         space.sh("helm rollback fastpath --wait --timeout 15m")  # The removed nodes' volumes are still there.
         eventually("they have joined again", lambda: len(space.holders()) == 5)
         space.sh(shrink + "\n" + delete_claims)
+        space.sh("change --set replicas=5")
+        space.refuses("change -f values.yaml", "left from an earlier upgrade")
 
 
 def volumes_grow_and_outlast_an_uninstall(space):

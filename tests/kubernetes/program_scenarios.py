@@ -16,6 +16,13 @@ class Hook(http.server.BaseHTTPRequestHandler):
         self.send_response(204)
         self.end_headers()
 http.server.ThreadingHTTPServer(("", 8080), Hook).serve_forever()"""
+WRONG_REGION_KEY = """log.segment_bytes = 1048576
+region.name = "east"
+[region.peers.west]
+endpoints = ["fastpath.{}.svc:7400"]
+ca_file = "/etc/fastpath/secrets/ca.crt"
+access_key_file = "/etc/fastpath/secrets/west.key"
+"""
 
 
 def stalls(space, app, values, words):
@@ -91,6 +98,8 @@ def a_bad_rollout_of_nodes_stalls(space):
         space.sh('''cluster/make-certs own node n "*.fastpath.$NAMESPACE.svc"
                     kubectl create secret generic own --from-file={own/ca.crt,tls.crt=own/n.crt,tls.key=own/n.key}''')
         stalls(space, "fastpath", {"tls": {"secret": "own"}}, "certificate")
+        space.sh("kubectl create secret generic more --from-literal=west.key=\"east $(openssl rand -hex 20)\"")
+        stalls(space, "fastpath", {"secret": "more", "config": WRONG_REGION_KEY.format(space.name)}, "region.peers.west: ")
 
 
 SCENARIOS = [programs_work_and_their_bad_rollouts_stall, a_mirrors_bad_rollout_stalls, a_bad_rollout_of_nodes_stalls]

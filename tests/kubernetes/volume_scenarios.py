@@ -48,6 +48,20 @@ def survivors_get_ready_and_recover_a_lost_majority(space):
         space.fastpath("cluster wait --nodes 3")
 
 
+def empty_pods_create_no_second_cluster(space):
+    """Each pod has a replica of every group."""
+    space.install(replicas=4, config="replication_factor = 5\nlog.segment_bytes = 1048576")
+    with space.writing():
+        eventually("all pods vote", lambda: {len(group["replicas"]) for group in space.status()["groups"]} == {4})
+    stop = "kubectl wait --for delete pod -l app=fastpath --timeout 4m; kubectl delete pvc"
+    space.sh(f"kubectl scale statefulset fastpath --replicas 0; {stop} data-fastpath-0; kubectl scale statefulset fastpath --replicas 1")
+    space.await_log("fastpath-0", "join_waits")
+    space.sh(f"helm uninstall fastpath --wait; {stop} data-fastpath-{{0,1,2}}; helm install fastpath cluster/chart -f values.yaml")
+    space.await_log("fastpath-0", "join_waits seed=fastpath-3")
+    space.sh(manual.RECOVER, PODS="4", SURVIVORS="3", FIRST="3")
+    space.check_ledger()
+
+
 def a_stopped_group_keeps_no_pod_away(space):
     """Each group has one replica, so a lost volume stops some for good."""
     space.install(config="replication_factor = 1\ngroups = 6\nlog.segment_bytes = 1048576")
@@ -113,4 +127,4 @@ def a_cluster_moves_on_purpose(space):
 
 
 SCENARIOS = [machines_with_local_disks_are_replaced_in_turn, survivors_get_ready_and_recover_a_lost_majority,
-             a_stopped_group_keeps_no_pod_away, a_clone_stays_a_clone, a_cluster_moves_on_purpose]
+             empty_pods_create_no_second_cluster, a_stopped_group_keeps_no_pod_away, a_clone_stays_a_clone, a_cluster_moves_on_purpose]

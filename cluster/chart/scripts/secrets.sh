@@ -66,6 +66,9 @@ fetch "$STATEFULSET" admin.key
 until fetch "$TLS_SECRET" ca.crt; do ((SECONDS < 600)) || exit 1; sleep 2; done
 export FASTPATH_TLS_CA=ca.crt FASTPATH_KEY_FILE=admin.key
 until fastpath key list >keys; do ((SECONDS < 600)) || exit 1; sleep 2; done
+api "/api/v1/namespaces/$NAMESPACE/configmaps/$STATEFULSET-state" --request PATCH \
+  --header 'Content-Type: application/merge-patch+json' --data '{"data":{"founded":"yes"}}'
+[[ $code == 200 ]] || { echo "Kubernetes answered $code for the ConfigMap $STATEFULSET-state: $body" && exit 1; }
 for key; do
   read -ra words <<<"$key"
   if exists "${words[0]}"; then restore_key "${words[@]}"; else make_key "${words[@]}"; fi

@@ -2,6 +2,7 @@
 # A removed node's pod stays out. The next pod on its volume joins as a new node.
 [[ ! -e $DATA/REMOVED || -e /var/tmp/started ]] || rm -rf "${DATA:?}"/{engine,log,DRAINED,REMOVED}
 touch /var/tmp/started
+trap 'exit 0' TERM # Process 1 would ignore it.
 if [[ $HOLD_VERSION == 0 ]]; then
   rm -f "$DATA/HOLD_VERSION"
 elif [[ $HOLD_VERSION ]]; then
@@ -12,20 +13,29 @@ if [[ -e $DATA/DRAINED ]]; then
   (until id=$(own_id) && fastpath cluster add --no-wait "$id"; do sleep 1; done; rm "$DATA/DRAINED") &
 fi
 
-seeds=$STATEFULSET-0.$DOMAIN:7401,$STATEFULSET-1.$DOMAIN:7401,$STATEFULSET-2.$DOMAIN:7401
+# The first pod creates a cluster only if all pods are empty. Any of them may have the data.
+pods=3
 if [[ $POD == "$STATEFULSET-0" ]]; then
-  set -- --bootstrap ${DATA_GROUPS:+--groups "$DATA_GROUPS"}
+  set -- ${DATA_GROUPS:+--groups "$DATA_GROUPS"}
   for _ in 1 2 3; do pods=$(wanted_pods) && break; sleep 1; done
-  [[ $pods ]] || echo 'Kubernetes did not tell the number of pods, so a new cluster waits for three' >&2
-  [[ $pods != 1 ]] || seeds=''
+  [[ $pods ]] || { echo 'Kubernetes did not tell the number of pods, so this pod assumes three' >&2 && pods=3; }
+  ((pods >= FEWEST_PODS)) || pods=$FEWEST_PODS
+  if [[ ${FOUNDED-} ]]; then
+    echo 'This release has had a cluster, so an empty volume creates no other. To begin without data, uninstall and install it.' >&2
+  else
+    set -- "$@" --bootstrap
+  fi
 fi
+seeds=$(seq -s , -f "$STATEFULSET-%g.$DOMAIN:7401" 0 $((pods - 1)))
 own=$TLS/node
 [[ -e $own.crt ]] || own=$TLS/tls
 [[ ! -e $TLS/ca.crl ]] || set -- "$@" --tls-crl "$TLS/ca.crl"
 if [[ $POD_IP == *:* ]]; then ip=${LISTEN_IP:-[::]}; else ip=${LISTEN_IP:-0.0.0.0}; fi
-exec fastpathd "$@" --config "$CONFIG" --data "$DATA" --host "$MACHINE" ${ZONE:+--zone "$ZONE"} ${seeds:+--seed "$seeds"} \
+set -- "$@" --config "$CONFIG" --data "$DATA" --host "$MACHINE" ${ZONE:+--zone "$ZONE"} --seed "$seeds" \
   --client-listen "$ip:7400" --client-advertise "$HOST:7400" \
   --peer-listen "$ip:7401" --peer-advertise "$HOST:7401" \
   --http-listen "$ip:7402" --http-advertise "$HOST:7402" --gateway-listen "$ip:7403" \
   --tls-ca "$TLS/ca.crt" --tls-cert "$own.crt" --tls-key "$own.key" \
   --admin-key-file "$FASTPATH_KEY_FILE" --require-keys --require-tls
+prove_settings "$@"
+exec fastpathd "$@"

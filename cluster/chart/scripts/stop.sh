@@ -1,6 +1,7 @@
 # shellcheck shell=bash disable=SC2154
 # A surplus pod is drained, for as long as its grace period allows. A pod that will return waits up to five
 # minutes until every group can do without it. On SIGTERM, which follows, the node hands its leadership over.
+[[ $(</proc/1/comm) != bash ]] || exit 0 # The node has not started.
 while true; do
   if ! pods=$(wanted_pods); then
     getent hosts "$DOMAIN" || exit 0 # The Service was deleted too.

@@ -75,6 +75,12 @@ spec:
         - {name: HOLD_VERSION, value: {{ quote .Values.holdVersion }}}
         - {name: FASTPATH_READY_WITH_DATA, value: "1"}
         - {name: FASTPATH_PIN_ADDRESS, value: "1"}
+        # 0: a pod starts with changed settings even if S3 or another region does not accept them.
+        - {name: FASTPATH_CHECK_REMOTES, value: {{ .Values.checkRemotes | ternary "1" "0" | quote }}}
+        - {name: FEWEST_PODS, value: {{ .Values.plain | ternary "3" "1" | quote }}}
+        {{- if not .Values.plain }}
+        - {name: FOUNDED, valueFrom: {configMapKeyRef: {name: {{ $name }}-state, key: founded, optional: true}}}
+        {{- end }}
         {{- with .Values.movedFrom }}
         - {name: FASTPATH_MOVED_FROM, value: {{ quote . }}}
         {{- end }}
@@ -94,7 +100,7 @@ spec:
         - {name: FASTPATH_ENDPOINTS, value: "$(HOST):7400"}
         - {name: FASTPATH_TLS_CA, value: $(TLS)/ca.crt}
         - {name: FASTPATH_KEY_FILE, value: $(SECRETS)/admin.key}
-      command: {{- include "fastpath.script" (list . "api" "own_id" "start") | nindent 8 }}
+      command: {{- include "fastpath.script" (list . "api" "own_id" "prove_settings" "start") | nindent 8 }}
       lifecycle:
         preStop:
           exec:

@@ -39,6 +39,14 @@
   {{- fail (printf "the cluster has %d pods, but replicas is %d. Set replicas=%d, or shrink by an upgrade with confirmShrink=%s"
     $pods $replicas $pods $confirmation) }}
 {{- end }}
+{{- if and (gt $pods $replicas) (eq (dig "metadata" "annotations" "fastpath/confirmed" "" $set) $confirmation) }}
+  {{- fail (printf "the cluster has %d pods, and confirmShrink is left from an earlier upgrade. First upgrade with replicas=%d,confirmShrink="
+    $pods $pods) }}
+{{- end }}
+{{- $default := "log_level = \"warn\"\n" }}
+{{- if and (eq .Values.config $default) (ne (dig "spec" "template" "metadata" "annotations" "fastpath/config" $default $set) $default) }}
+  {{- fail "the values no longer have config, so the nodes would lose their settings. Repeat it, or set config to an empty text" }}
+{{- end }}
 {{- if not $pods }}
   {{- range (lookup "v1" "PersistentVolumeClaim" $namespace "").items }}
     {{- $ordinal := trimPrefix (printf "data-%s-" $name) .metadata.name }}

@@ -53,6 +53,12 @@ spec:
 {{- end }}
 {{- $pod := include "fastpath.jobPod" (dict "top" . "script" "secrets" "account" $account "args" $keys) }}
 {{- $pod = include "fastpath.otherPod" (list . $pod dict) }}
+# The job notes here that the release has a cluster. From then on, empty volumes create no other.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ $name }}-state
+---
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -65,6 +71,7 @@ metadata:
 rules:
   - {apiGroups: [""], resources: [secrets], verbs: [create]}
   - {apiGroups: [""], resources: [secrets], verbs: [get], resourceNames: {{ uniq $readable | toJson }}}
+  - {apiGroups: [""], resources: [configmaps], verbs: [patch], resourceNames: [{{ $name }}-state]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

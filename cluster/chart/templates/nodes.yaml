@@ -82,6 +82,9 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ $name }}
+  {{- with .Values.confirmShrink }}
+  annotations: {fastpath/confirmed: {{ quote . }}}
+  {{- end }}
 spec:
   serviceName: {{ $name }}
   replicas: {{ .Values.replicas }}
