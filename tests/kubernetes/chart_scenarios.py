@@ -40,6 +40,10 @@ def one_pod_keeps_its_secrets_and_data(space):
     with space.writing():
         assert secrets_of(space)["fastpath-client"]["FASTPATH_KEY"] != made["fastpath-client"]["FASTPATH_KEY"]
 
+    space.sh("kubectl delete secret fastpath; helm upgrade fastpath cluster/chart --reset-then-reuse-values")
+    eventually("the job refuses", lambda: "Restore it" in space.run("kubectl logs -l job-name").stdout)
+    assert "fastpath" not in secrets_of(space)
+
 
 def one_pod_with_cert_managers_secret_grows(space):
     space.sh('''cluster/make-certs own node n "*.fastpath.$NAMESPACE.svc" "fastpath.$NAMESPACE.svc" "fastpath-gateway.$NAMESPACE.svc"

@@ -71,6 +71,10 @@ class Chart(unittest.TestCase):
         other = {"replicas": 1, "storage": {"size": "1Ti"}}
         self.assertEqual(*(pods_of(rendered(values))["StatefulSet/fastpath"] for values in ({}, other)))
 
+    def test_a_changed_job_has_another_name(self):
+        first, second = rendered(EVERYTHING), rendered(EVERYTHING | {"replicas": 5})
+        self.assertEqual([name for name in first.keys() & second.keys() if name.startswith("Job/")], [])
+
     def test_two_releases_share_no_name_and_no_pod(self):
         first, second = rendered(EVERYTHING), rendered(EVERYTHING, "shop")
         self.assertFalse(first.keys() & second.keys())

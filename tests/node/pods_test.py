@@ -329,7 +329,7 @@ class Remotes(Pods):
         server = self.enterContext(http.server.HTTPServer(("127.0.0.1", 0), OneBucket))
         threading.Thread(target=server.serve_forever).start()
         self.addCleanup(server.shutdown)
-        for bucket, key, fault in (("backups", "right", ""), ("other", "right", "NoSuchBucket"), ("backups", "wrong", "InvalidAccessKeyId")):
+        for bucket, key, fault in (("backups", "right", ""), ("other", "right", "NoSuchBucket"), ("backups", "wrong", "InvalidAccess")):
             self.expect(f'backup.folder = "s3://{bucket}/a"\ns3.endpoint = "http://127.0.0.1:{server.server_port}"\n'
                         f's3.credentials_file = "{self.key(key)}"', fault)
 

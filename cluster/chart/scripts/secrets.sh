@@ -31,6 +31,11 @@ create() {
 }
 
 make_node_secrets() {
+  if exists "$STATEFULSET-client"; then
+    echo "the Secret $STATEFULSET is missing, and a new one would lock out the applications and the admin. Restore it."
+    echo "To begin with new secrets and no data, delete the claims and: kubectl delete secret -l fastpath/cluster=$STATEFULSET"
+    exit 1
+  fi
   fastpath-make-certs authority node node "*.$DOMAIN" "$DOMAIN" "$GATEWAY" --until '10 years'
   fastpath key generate --out admin.key
   create "$STATEFULSET" authority/{ca.crt,ca.crl,node.crt,node.key} admin.key

@@ -21,7 +21,8 @@ if [[ $POD == "$STATEFULSET-0" ]]; then
   [[ $pods ]] || { echo 'Kubernetes did not tell the number of pods, so this pod assumes three' >&2 && pods=3; }
   ((pods >= FEWEST_PODS)) || pods=$FEWEST_PODS
   if [[ ${FOUNDED-} ]]; then
-    echo 'This release has had a cluster, so an empty volume creates no other. To begin without data, uninstall and install it.' >&2
+    [[ -e $DATA/engine ]] ||
+      echo 'This release has had a cluster, so this empty pod waits for it. To begin without data, uninstall and install it.' >&2
   else
     set -- "$@" --bootstrap
   fi

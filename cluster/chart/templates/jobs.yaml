@@ -92,18 +92,20 @@ spec:
 {{- $hooks := dict "rollback" "pre-rollback" }}
 {{- if .Values.confirmShrink }}{{ $_ := set $hooks "shrink" "pre-upgrade" }}{{ end }}
 {{- range $script, $hook := $hooks }}
+{{- $pod := include "fastpath.jobPod" (dict "top" $ "script" $script "account" $name "admin" (eq $script "shrink")) }}
+{{- $pod = include "fastpath.otherPod" (list $ $pod dict) }}
 ---
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: {{ $name }}-{{ $script }}
+  name: {{ $name }}-{{ $script }}-{{ sha256sum $pod | trunc 6 }}  # `kubectl apply` cannot change a job.
   annotations:
     helm.sh/hook: {{ $hook }}
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
     helm.sh/hook-output-log-policy: hook-failed
 spec:
   backoffLimit: 0
-  {{- $pod := include "fastpath.jobPod" (dict "top" $ "script" $script "account" $name "admin" (eq $script "shrink")) }}
-  template: {{- include "fastpath.otherPod" (list $ $pod dict) | nindent 4 }}
+  ttlSecondsAfterFinished: 86400
+  template: {{- $pod | nindent 4 }}
 {{- end }}
 {{- end }}
