@@ -260,6 +260,7 @@ spec:
                 --tls-ca "$TLS/ca.crt" --tls-cert "$own.crt" --tls-key "$own.key" \
                 --admin-key-file "$FASTPATH_KEY_FILE" --require-keys --require-tls
               prove_settings "$@"
+              unset FASTPATH_CHECK_REMOTES # The node runs the check before each restart, which must not depend on S3.
               exec fastpathd "$@"
             - fastpath
           lifecycle:

@@ -100,6 +100,7 @@ def a_bad_rollout_of_nodes_stalls(space):
         stalls(space, "fastpath", {"tls": {"secret": "own"}}, "certificate")
         space.sh("kubectl create secret generic more --from-literal=west.key=\"east $(openssl rand -hex 20)\"")
         stalls(space, "fastpath", {"secret": "more", "config": WRONG_REGION_KEY.format(space.name)}, "region.peers.west: ")
+    assert "CHECK_REMOTES" not in space.sh("kubectl exec fastpath-0 -- cat /proc/1/environ"), "an outage of S3 would hold every hook"
 
 
 SCENARIOS = [programs_work_and_their_bad_rollouts_stall, a_mirrors_bad_rollout_stalls, a_bad_rollout_of_nodes_stalls]

@@ -39,4 +39,5 @@ set -- "$@" --config "$CONFIG" --data "$DATA" --host "$MACHINE" ${ZONE:+--zone "
   --tls-ca "$TLS/ca.crt" --tls-cert "$own.crt" --tls-key "$own.key" \
   --admin-key-file "$FASTPATH_KEY_FILE" --require-keys --require-tls
 prove_settings "$@"
+unset FASTPATH_CHECK_REMOTES # The node runs the check before each restart, which must not depend on S3.
 exec fastpathd "$@"
