@@ -3,6 +3,7 @@
 image: localhost/fastpath:dev
 replicas: 3  # 1, or at least 3.
 confirmShrink: ""  # Such as 5-to-3.
+restartWithout: ""  # A pod that is not ready, such as fastpath-0. The others may restart nevertheless.
 requireZones: false  # true: pods run only on machines with a zone, and evenly in all zones. false: as far as possible.
 resources:
   requests: {cpu: "1", memory: 4Gi}

@@ -3,7 +3,7 @@
 import yaml
 
 import manual
-from namespace import eventually
+from namespace import eventually, is_ready
 
 
 def secrets_of(space):
@@ -85,6 +85,22 @@ def sizes_change_only_on_purpose(space):
         space.refuses("change -f values.yaml", "left from an earlier upgrade")
 
 
+def a_change_stops_no_second_pod_and_keeps_the_policy(space):
+    space.install(networkPolicy=True)
+    with space.writing():
+        space.refuses("change --set networkPolicy=false", "kubectl delete networkpolicy fastpath")
+        space.sh("kubectl set image pod/fastpath-0 fastpathd=localhost/absent:0")
+        eventually("it is down", lambda: not is_ready(space.pods()["fastpath-0"]))
+        others = {name: process for name, process in space.processes().items() if name != "fastpath-0"}
+        space.refuses("change --set holdVersion=0", "fastpath-0 is not ready")
+        space.sh("change --dry-run=server --set holdVersion=0,restartWithout=fastpath-0")
+        space.sh("change --dry-run=server --set replicas=4")  # Growing restarts no pod.
+        assert space.processes().items() > others.items()
+        space.sh("kubectl delete pod fastpath-0")
+        space.await_pods(3)
+        space.sh("change --dry-run=server --set holdVersion=0")
+
+
 def volumes_grow_and_outlast_an_uninstall(space):
     space.install(replicas=4)
     space.apply(*({"apiVersion": "storage.k8s.io/v1", **each, "allowVolumeExpansion": True} for each in space.get("storageclass")))
@@ -105,4 +121,4 @@ def volumes_grow_and_outlast_an_uninstall(space):
 
 
 SCENARIOS = [one_pod_keeps_its_secrets_and_data, one_pod_with_cert_managers_secret_grows, sizes_change_only_on_purpose,
-             volumes_grow_and_outlast_an_uninstall]
+             a_change_stops_no_second_pod_and_keeps_the_policy, volumes_grow_and_outlast_an_uninstall]

@@ -122,3 +122,7 @@ spec:
         failureThreshold: 6
         terminationGracePeriodSeconds: 40
 {{- end }}
+
+{{- define "fastpath.nodeTemplate" }}
+{{- include "fastpath.patched" (list (include "fastpath.nodePod" .) .Values.podTemplate) }}
+{{- end }}

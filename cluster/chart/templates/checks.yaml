@@ -69,3 +69,24 @@
     {{- end }}
   {{- end }}
 {{- end }}
+{{- $policy := lookup "networking.k8s.io/v1" "NetworkPolicy" $namespace $name }}
+{{- if and (not .Values.networkPolicy) (eq (dig "metadata" "annotations" "meta.helm.sh/release-name" "" $policy) .Release.Name) }}
+  {{- fail (printf "the values no longer have networkPolicy. Repeat it, or first run: kubectl delete networkpolicy %s" $name) }}
+{{- end }}
+
+{{- /* Kubernetes restarts the pods from the highest number down, and does not look at the lower ones. */}}
+{{- if ne (dig "metadata" "annotations" "fastpath/template" "" $set) (include "fastpath.nodeTemplate" . | sha256sum) }}
+  {{- $down := list }}
+  {{- range until (min $pods $replicas | int) }}
+    {{- $pod := printf "%s-%d" $name . }}{{ $found := lookup "v1" "Pod" $namespace $pod }}{{ $ready := false }}
+    {{- range dig "status" "conditions" list $found }}
+      {{- if and (eq .type "Ready") (eq .status "True") }}{{ $ready = not $found.metadata.deletionTimestamp }}{{ end }}
+    {{- end }}
+    {{- if not $ready }}
+      {{- $down = append $down $pod }}
+    {{- else if and $down (ne (first $down) $.Values.restartWithout) }}
+      {{- fail (printf "%s is not ready, and these values would also stop %s. Wait for it, or risk an outage with restartWithout=%s"
+        (first $down) $pod (first $down)) }}
+    {{- end }}
+  {{- end }}
+{{- end }}

@@ -82,8 +82,10 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ $name }}
-  {{- with .Values.confirmShrink }}
-  annotations: {fastpath/confirmed: {{ quote . }}}
+  {{- if not .Values.plain }}
+  annotations:
+    fastpath/confirmed: {{ quote .Values.confirmShrink }}
+    fastpath/template: {{ include "fastpath.nodeTemplate" . | sha256sum | quote }}
   {{- end }}
 spec:
   serviceName: {{ $name }}
@@ -101,7 +103,7 @@ spec:
         {{- end }}
         resources:
           requests: {storage: {{ .Values.storage.size }}}
-  template: {{- include "fastpath.patched" (list (include "fastpath.nodePod" .) .Values.podTemplate) | nindent 4 }}
+  template: {{- include "fastpath.nodeTemplate" . | nindent 4 }}
 {{- if .Values.networkPolicy }}
 ---
 apiVersion: networking.k8s.io/v1
