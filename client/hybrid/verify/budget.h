@@ -23,6 +23,7 @@ class VerifyBudget {
   // round saves none, or each start of a daemon would add to PostgreSQL's load for many seconds.
   static constexpr std::chrono::seconds kSavedWork{1};
   static constexpr uint64_t kSmallRound = 20'000;
+  static constexpr std::chrono::seconds kLateness{1};  // Turns that begin late must not add up.
 
   bool Allows(Time now) const { return now >= due_; }
 
@@ -30,7 +31,7 @@ class VerifyBudget {
   void Charge(Time begun, Duration work, uint64_t seen, uint64_t round) {
     const double part = static_cast<double>(seen + 1) / static_cast<double>(round + 1);
     const auto share = std::chrono::duration_cast<Duration>(kRoundLimit * std::min(part, 1.0));
-    const Time earliest = round <= kSmallRound ? begun - kTimePerWork * kSavedWork : begun;
+    const Time earliest = begun - (round <= kSmallRound ? kTimePerWork * kSavedWork : kLateness);
     due_ = std::max(due_, earliest) + std::min<Duration>({kTimePerWork * work, share, kRestLimit});
   }
 

@@ -46,8 +46,8 @@ TEST(VerifyBudget, ALargeRoundRestsAfterItsFirstTurn) {
   VerifyBudget budget;
   const VerifyBudget::Time now(std::chrono::days{1});
   budget.Charge(now, std::chrono::milliseconds(100), 1000, 200'000);
-  EXPECT_FALSE(budget.Allows(now + std::chrono::seconds(4)));
-  EXPECT_TRUE(budget.Allows(now + std::chrono::seconds(5)));
+  EXPECT_FALSE(budget.Allows(now + std::chrono::seconds(3)));
+  EXPECT_TRUE(budget.Allows(now + std::chrono::seconds(4)));
 }
 
 TEST(VerifyBudget, ATurnThatHasWaitedForLongEarnsALimitedRest) {
