@@ -2,6 +2,7 @@
 
 #include "partition/apply/index_changes.h"
 #include "partition/changes/owed_row.h"
+#include "partition/commands/command_traits.h"
 #include "partition/model/changes.h"
 #include "partition/regions/clock_row.h"
 #include "partition/rows/fence.h"
@@ -16,19 +17,6 @@ constexpr size_t kIdleChunksLimit = 4;  // Of a thread.
 // bytes of the condition count as one more pass over the item.
 constexpr size_t kConditionBytesPerLook = 256;
 constexpr size_t kLargeItemBytes = 16u << 10;
-
-const api::Condition& ConditionOf(const command::Write& write) {
-  switch (write.op_case()) {
-    case command::Write::kPut:
-      return write.put().condition();
-    case command::Write::kUpdate:
-      return write.update().condition();
-    case command::Write::kDelete:
-      return write.delete_().condition();
-    default:
-      return write.check().condition();
-  }
-}
 
 google::protobuf::ArenaOptions ArenaOf(std::array<char, 16u << 10>& block) {
   google::protobuf::ArenaOptions options;

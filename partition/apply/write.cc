@@ -74,6 +74,9 @@ absl::StatusOr<const model::Item*> Execution::Before() {
 
 // An update decodes the whole item anyway. Other writes decode only the condition's attributes.
 absl::StatusOr<bool> Execution::Judge(const api::Condition& condition) {
+  if (condition.has_item_version()) {
+    return condition.item_version() == (cell_.VisibleAt(stamp_) ? cell_.header().version : 0);
+  }
   if (!updates_ && cell_.VisibleAt(stamp_)) {
     absl::StatusOr<bool> holds = expression::HoldsEncoded(condition, cell_.Encoded(), version_);
     return holds.ok() ? holds : absl::DataLossError("a stored item does not decode");

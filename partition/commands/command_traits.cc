@@ -19,10 +19,9 @@ constexpr uint32_t VersionIf(bool used, uint32_t version) { return used ? versio
 // This holds for a single write and for a write of a transaction.
 uint32_t VersionOfItemWrite(const command::Write& write) {
   if (write.has_project()) return kProjectVersion;
-  return VersionIf(write.put().condition().has_flat() || write.update().condition().has_flat() ||
-                       write.delete_().condition().has_flat() ||
-                       write.check().condition().has_flat(),
-                   kExpressionVersion);
+  const api::Condition& condition = ConditionOf(write);
+  if (condition.has_item_version()) return kItemVersionVersion;
+  return VersionIf(condition.has_flat(), kExpressionVersion);
 }
 
 bool AddsNothing(const command::Write& write) {
@@ -194,6 +193,19 @@ CommandTraits TraitsOf(const command::Command& command) {
     traits.version = std::max(traits.version, audit);
   }
   return traits;
+}
+
+const api::Condition& ConditionOf(const command::Write& write) {
+  switch (write.op_case()) {
+    case command::Write::kPut:
+      return write.put().condition();
+    case command::Write::kUpdate:
+      return write.update().condition();
+    case command::Write::kDelete:
+      return write.delete_().condition();
+    default:
+      return write.check().condition();
+  }
 }
 
 bool TakesLocks(const command::Transact& step) {

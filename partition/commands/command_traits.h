@@ -25,6 +25,8 @@ struct CommandTraits {
 
 CommandTraits TraitsOf(const command::Command& command);
 
+const api::Condition& ConditionOf(const command::Write& write);  // Empty if it has none.
+
 // Whether the step's items stay locked if it succeeds.
 bool TakesLocks(const command::Transact& step);
 

@@ -127,6 +127,8 @@ inline constexpr uint32_t kPaceVersion = 26;
 inline constexpr uint32_t kKeyShareVersion = 27;
 // A table can have a journal for its copy in PostgreSQL: adds Table.sql_copy.
 inline constexpr uint32_t kSqlCopyVersion = 28;
+// A write can require the version of its item: adds Condition.item_version.
+inline constexpr uint32_t kItemVersionVersion = 28;
 
 // Whether the change is about an index.
 bool ChangesIndexes(const api::UpdateTableRequest& change);

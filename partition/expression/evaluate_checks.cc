@@ -136,6 +136,8 @@ absl::Status ConditionValidator::Check(const std::string& place, const api::Cond
       return List(place + ".any", condition.any(), depth);
     case api::Condition::kNot:
       return Check(place + ".not", condition.not_(), depth + 1);
+    case api::Condition::kItemVersion:
+      return Wrong(place, "a version can only be the whole condition of a write");
     case api::Condition::kFlat:
     case api::Condition::KIND_NOT_SET:
       break;

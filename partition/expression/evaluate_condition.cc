@@ -234,6 +234,8 @@ bool JudgeCondition(const api::Condition& condition, const Scope& scope) {
       return !JudgeCondition(condition.not_(), scope);
     case api::Condition::kFlat:
       return JudgeFlat(condition.flat(), scope);
+    case api::Condition::kItemVersion:
+      return false;  // Attributes cannot tell it (apply/write.cc).
     case api::Condition::KIND_NOT_SET:
       return true;  // No condition.
   }

@@ -49,6 +49,7 @@ void Walk(const api::Condition& condition, absl::FunctionRef<void(const api::Pat
         if (part.has_test()) Walk(part.test(), path, operand);
       }
       break;
+    case api::Condition::kItemVersion:
     case api::Condition::KIND_NOT_SET:
       break;
   }

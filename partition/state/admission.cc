@@ -4,6 +4,7 @@
 
 #include "absl/container/flat_hash_set.h"
 #include "absl/strings/str_cat.h"
+#include "partition/commands/command_traits.h"
 #include "partition/commands/command_version.h"
 #include "partition/commands/known_fields.h"
 #include "partition/expression/evaluate.h"
@@ -40,7 +41,7 @@ std::optional<Refusal> CheckSession(const api::Session& session) {
 }
 
 std::optional<Refusal> CheckCondition(bool has, const api::Condition& condition) {
-  if (has) {
+  if (has && !condition.has_item_version()) {
     if (absl::Status valid = expression::ValidateCondition(condition); !valid.ok()) {
       return Invalid(valid);
     }
@@ -128,6 +129,15 @@ Refusal NotYet() {
   return {api::NOT_READY, "the group's command version does not know projected rows yet"};
 }
 
+// The caller can fall back on a condition of attributes, so this does not make it wait.
+std::optional<Refusal> CheckItemVersion(const Catalog& catalog, const command::Write& write) {
+  if (catalog.version() >= kItemVersionVersion || !ConditionOf(write).has_item_version()) {
+    return std::nullopt;
+  }
+  return Refusal{api::UNIMPLEMENTED,
+                 "the group's command version has no condition on versions yet"};
+}
+
 api::ReturnValues ReturnValuesOf(const command::Write& write) {
   switch (write.op_case()) {
     case command::Write::kPut:
@@ -171,6 +181,9 @@ std::optional<Refusal> AdmitItem(const Catalog& catalog, const api::TransactItem
   }
   command::Write& write = out->writes.emplace_back();
   if (auto refusal = AdmitTransactOperation(*table, item, &write)) {
+    return refusal;
+  }
+  if (auto refusal = CheckItemVersion(catalog, write)) {
     return refusal;
   }
   absl::StatusOr<model::EncodedKey> key = KeyOfWrite(*table, write);
@@ -264,6 +277,9 @@ std::optional<Refusal> AdmitWrite(const Catalog& catalog, const api::WriteReques
     return refusal;
   }
   if (auto refusal = AdmitOperation(*table, request, out)) {
+    return refusal;
+  }
+  if (auto refusal = CheckItemVersion(catalog, *out)) {
     return refusal;
   }
   absl::StatusOr<model::EncodedKey> key = KeyOfWrite(*table, *out);

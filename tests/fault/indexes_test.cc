@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "client/items.h"
 #include "single_table_example.h"  // The lines of client/INDEXES.md.
@@ -19,16 +20,19 @@ using ::testing::HasSubstr;
 
 class IndexesTest : public ::testing::Test {
  protected:
+  static constexpr char kOnlyIndexed[] =
+      "warning: the index holds only some attributes; --whole-items reads all\n";
+
   void SetUp() override {
     cluster_.StartAll();
     cluster_.WaitUntilServing();
   }
 
-  // Runs `fastpath` with the words of `line`.
+  // Runs `fastpath` with the words of `line`. Returns its output without kOnlyIndexed.
   std::string Said(const std::string& line, int code = 0) {
     const CommandResult result = cluster_.Fastpath(absl::StrSplit(line, ' ', absl::SkipEmpty()));
     EXPECT_EQ(result.code, code) << line << "\n" << result.output;
-    return result.output;
+    return absl::StrReplaceAll(result.output, {{kOnlyIndexed, ""}});
   }
 
   // Reads pages of two items, and follows the hints on how to continue.

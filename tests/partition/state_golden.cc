@@ -787,6 +787,18 @@ void UnchangedStory(Log& log) {
   }
 }
 
+// Writes that require the version of their item: none, the current one, and a past one.
+void ItemVersionStory(Log& log) {
+  log.version = kItemVersionVersion;
+  log.SetTable(TableOf(kTable, kSpace));
+  api::Condition condition;
+  condition.set_item_version(0);
+  log.Append(If(condition, PutOf(I({{"pk", S("a")}}))));
+  condition.set_item_version(log.stamp);
+  log.Append(If(condition, UpdateOf(S("a"), Add("n", 1))));
+  log.Append(If(condition, DeleteOf(S("a"))));
+}
+
 void AnswerStory(Log& log) {
   log.version = kAnswerVersion;
   log.SetTable(TableOf(kTable, kSpace));
@@ -1488,6 +1500,7 @@ const std::vector<Story>& Stories() {
                              {"v26_grace_meta", MetaGraceStory},
                              {"v27_key_share", KeyShareStory},
                              {"v28_sql_copy_meta", MetaSqlCopyStory},
+                             {"v28_item_version", ItemVersionStory},
                              {"v18_journal", JournalStory},
                              {"v23_commits", CommitStory},
                              {"v24_earlier_streams", EarlierStreamStory},

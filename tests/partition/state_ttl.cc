@@ -38,6 +38,25 @@ class StateTtl : public StateTest {
   }
 };
 
+TEST_F(StateTtl, AConditionSeesAVersionUntilTheNextWriteOrTheExpiry) {
+  const auto put_if = [&](uint64_t version) {
+    api::Condition condition;
+    condition.set_item_version(version);
+    return ConditionalPut(condition);
+  };
+  EXPECT_EQ(put_if(1).code(), api::CONDITION_FAILED);
+  const uint64_t first = put_if(0).write().version();
+  EXPECT_EQ(put_if(0).code(), api::CONDITION_FAILED);
+  EXPECT_EQ(put_if(first).code(), api::OK);
+  EXPECT_EQ(put_if(first).code(), api::CONDITION_FAILED);  // Although the attributes are the same.
+
+  PutExpiring(N(kExpiry));
+  const uint64_t expiring = replica_->Get(S("a")).result.version();
+  ApplyTime(kExpiryStamp);
+  EXPECT_EQ(put_if(expiring).code(), api::CONDITION_FAILED);
+  EXPECT_EQ(put_if(0).code(), api::OK);
+}
+
 TEST_F(StateTtl, AReadSeesAnItemUntilExactlyItsExpiry) {
   PutExpiring(N(kExpiry));
   GetAnswer before = replica_->Get(S("a"), kExpiryStamp - 1);

@@ -122,6 +122,7 @@ std::string Printer::Part(const api::Condition& condition, Inside inside) {
       return absl::StrCat("NOT ", Part(condition.not_(), Inside::kAllOrNot));
     case api::Condition::kFlat:
       return Flat(condition.flat());
+    case api::Condition::kItemVersion:
     case api::Condition::KIND_NOT_SET:
       break;
   }

@@ -91,7 +91,7 @@ class BulkChange {
     if (!save_.empty()) Check(file_.AddItems(batch));
     if (stop_) return;
     const auto results =
-        RunDespiteBudget<WriteAnswer>(batch.size(), [&](size_t i) { return Write(batch[i]); });
+        RunGuarded(batch.size(), [&](size_t i, Guard guard) { return Write(batch[i], guard); });
     // A table that refuses every write, such as one with protected attributes, is reported once.
     const bool all_invalid = std::ranges::all_of(results, [](const auto& result) {
       return result.refused() && result.code() == api::INVALID;
@@ -128,9 +128,11 @@ class BulkChange {
     return batch;
   }
 
-  Operation<WriteAnswer> Write(const SavedChange& change) {
+  Operation<WriteAnswer> Write(const SavedChange& change, Guard guard) {
     const Key key = KeyOfBulkItem(table_, change.before);
-    const Condition unchanged = StillIs(table_, change.before, decisive_);
+    const Condition unchanged = guard == Guard::kVersion
+                                    ? StillHasVersion(change.version)
+                                    : StillIs(table_, change.before, decisive_);
     if (update_) return context_.client().Update(key, *update_, unchanged);
     return context_.client().Delete(key, DeleteOptions(unchanged).ReturnOld());
   }
@@ -160,7 +162,7 @@ class BulkChange {
     stop_ = std::move(failure);
   }
 
-  // The item got an attribute just before its deletion, which the condition could not see.
+  // The item got an attribute just before its deletion, which Guard::kAttributes cannot see.
   void PutBack(const Item& item, SavedChange& change) {
     const Condition absent = AttrNotExists(Path({table_.partition_key().name()}));
     const Result<WriteAnswer> put = RunDespiteBudget<WriteAnswer>(

@@ -51,6 +51,26 @@ Result<std::vector<GetAnswer>> ReadAgain(Client& client, const api::Table& table
   return Failure{Outcome::kRefused, api::INVALID, "the table was deleted and made anew meanwhile"};
 }
 
+std::vector<Result<WriteAnswer>> RunGuarded(
+    size_t count, const std::function<Operation<WriteAnswer>(size_t, Guard)>& make) {
+  auto results =
+      RunDespiteBudget<WriteAnswer>(count, [&](size_t i) { return make(i, Guard::kVersion); });
+  std::vector<size_t> again;
+  for (size_t i = 0; i < count; ++i) {
+    if (results[i].refused() && results[i].code() == api::UNIMPLEMENTED) again.push_back(i);
+  }
+  auto later = RunDespiteBudget<WriteAnswer>(
+      again.size(), [&](size_t i) { return make(again[i], Guard::kAttributes); });
+  for (size_t i = 0; i < again.size(); ++i) results[again[i]] = std::move(later[i]);
+  return results;
+}
+
+Condition StillHasVersion(uint64_t version) {
+  api::Condition condition;
+  condition.set_item_version(version);
+  return Condition(std::move(condition), absl::OkStatus());
+}
+
 Condition StillIs(const api::Table& table, const Item& item,
                   const std::set<std::string>& decisive) {
   Condition all = AttrExists(Path({table.partition_key().name()}));

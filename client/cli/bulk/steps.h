@@ -46,9 +46,17 @@ Key KeyOfBulkItem(const api::Table& table, const Item& item);
 Result<std::vector<GetAnswer>> ReadAgain(Client& client, const api::Table& table,
                                          const std::vector<const Item*>& items);
 
-// The protocol has no condition on an item's version, so this one compares the attributes. Those
-// in `decisive` come first, and must stay absent if they are. It leaves out the attributes that
-// exceed a condition's limits, and cannot see other new ones.
+// How a write makes sure that its item is still the one that was read.
+enum class Guard { kVersion, kAttributes };
+
+// Runs `count` writes as RunDespiteBudget does, by Guard::kVersion. Those that a group refuses
+// because its command version is too old run again by Guard::kAttributes.
+std::vector<Result<WriteAnswer>> RunGuarded(
+    size_t count, const std::function<Operation<WriteAnswer>(size_t, Guard)>& make);
+
+Condition StillHasVersion(uint64_t version);
+// Compares the attributes. Those in `decisive` come first, and must stay absent if they are. It
+// leaves out the attributes that exceed a condition's limits, and cannot see other new ones.
 Condition StillIs(const api::Table& table, const Item& item, const std::set<std::string>& decisive);
 
 // Whether a refusal concerns only its item, so that the others can go on.

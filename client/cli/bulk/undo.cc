@@ -34,8 +34,8 @@ std::string WhyNotUndone(const api::Table& table, const SavedChange& change, con
 
 // An update sets back only the attributes that the change altered, so it cannot lose a new one.
 Operation<WriteAnswer> UndoOne(Client& client, const api::Table& table, const SavedChange& change,
-                               const std::optional<Item>& now) {
-  if (!now) {
+                               const GetAnswer& now, Guard guard) {
+  if (!now.item) {
     return client.Put(table.name(), change.before,
                       AttrNotExists(Path({table.partition_key().name()})));
   }
@@ -52,7 +52,9 @@ Operation<WriteAnswer> UndoOne(Client& client, const api::Table& table, const Sa
     back.Remove(Path({name}));
     altered.insert(name);
   }
-  return client.Update(KeyOfBulkItem(table, *now), back, StillIs(table, *now, altered));
+  return client.Update(
+      KeyOfBulkItem(table, *now.item), back,
+      guard == Guard::kVersion ? StillHasVersion(now.version) : StillIs(table, *now.item, altered));
 }
 
 class BulkUndo {
@@ -102,8 +104,8 @@ class BulkUndo {
         Spare(batch[i], why);
       }
     }
-    const auto results = RunDespiteBudget<WriteAnswer>(due.size(), [&](size_t i) {
-      return UndoOne(context_.client(), table_, batch[due[i]], (*now)[due[i]].item);
+    const auto results = RunGuarded(due.size(), [&](size_t i, Guard guard) {
+      return UndoOne(context_.client(), table_, batch[due[i]], (*now)[due[i]], guard);
     });
     for (size_t i = 0; i < due.size(); ++i) Note(results[i], batch[due[i]]);
     progress_.Show(restored_, 0);

@@ -14,7 +14,7 @@ CHANGES = ("delete T", "update T --add a=1")
 SYNCS = range(1, 6)  # The header, and the items and the outcome of two batches.
 
 
-class Faults(Shop):
+class Traced(Shop):
     def setUp(self):
         super().setUp()
         self.fill([{"id": n, "a": 1} for n in range(150)])
@@ -25,6 +25,21 @@ class Faults(Shop):
     def strace(self, fault):
         return ["strace", "-o", self.here / "trace", "-P", self.saved, "-e", f"inject={fault}"]
 
+    @contextlib.contextmanager
+    def stopped_before_its_writes(self, change):
+        command = [*self.strace("fdatasync:signal=STOP:when=2"), *self.words(f"item {change} --where 'id < 4' --yes --save old")]
+        trace = self.here / "trace"
+        trace.write_text("")
+        with subprocess.Popen(command, env=self.variables, cwd=self.here, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as running:
+            eventually("it has saved the batch", lambda: "stopped by SIGSTOP" in trace.read_text())
+            try:
+                yield running
+            finally:
+                os.kill(int(pathlib.Path(f"/proc/{running.pid}/task/{running.pid}/children").read_text(encoding="ascii")), signal.SIGCONT)
+                running.communicate()
+
+
+class Faults(Traced):
     def fail_and_undo(self, change, fault):
         """Returns the ended change, and the number of items that it has touched."""
         done = self.run_line(f"item {change} --where TRUE --yes --save old", before=self.strace(fault))
@@ -68,27 +83,8 @@ class Faults(Shop):
         self.do("item undo T old", "ends within a line", "no outcome for 50")
         self.assertEqual(self.contents(), self.before)
 
-    @contextlib.contextmanager
-    def stopped_before_its_writes(self, change):
-        command = [*self.strace("fdatasync:signal=STOP:when=2"), *self.words(f"item {change} --where 'id < 4' --yes --save old")]
-        trace = self.here / "trace"
-        trace.write_text("")
-        with subprocess.Popen(command, env=self.variables, cwd=self.here, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as running:
-            eventually("it has saved the batch", lambda: "stopped by SIGSTOP" in trace.read_text())
-            try:
-                yield running
-            finally:
-                os.kill(int(pathlib.Path(f"/proc/{running.pid}/task/{running.pid}/children").read_text(encoding="ascii")), signal.SIGCONT)
-                running.communicate()
 
-    def test_an_item_that_cannot_be_put_back_is_undone(self):
-        with self.stopped_before_its_writes("delete T") as running:
-            self.load([{"id": 1, "a": 1, "new": "text"}])
-            self.do("table add-index T by_new --partition-key new:N")  # From now on that item is refused.
-        self.assertEqual(running.returncode, 3)
-        self.assertEqual(self.quiet("item undo T old"), "restored 4 items\n")
-        self.assertEqual(self.contents(), self.before)
-
+class Races(Traced):
     def test_changes_between_the_read_and_the_write(self):
         for change in CHANGES:
             with self.stopped_before_its_writes(change) as running:
@@ -100,6 +96,27 @@ class Faults(Shop):
                              [{"id": 0, "a": 7}, {"id": 1, "a": 1, "new": 1}, {"id": 3, "a": 1}])
             self.load([{"id": n, "a": 1} for n in range(4)])
             self.saved.unlink()
+
+    def test_a_write_that_leaves_the_same_attributes_is_seen(self):
+        for change in CHANGES:
+            with self.stopped_before_its_writes(change) as running:
+                self.load([{"id": n, "a": 1} for n in range(4)])
+            self.assertEqual((running.returncode, self.contents()), (1, self.before))
+
+
+class OlderGroups(Traced):
+    """Their writes cannot require a version, so they compare attributes."""
+
+    settings = Shop.settings + "command_version = 27\n"
+    test_changes_between_the_read_and_the_write = Races.test_changes_between_the_read_and_the_write
+
+    def test_an_item_that_cannot_be_put_back_is_undone(self):
+        with self.stopped_before_its_writes("delete T") as running:
+            self.load([{"id": 1, "a": 1, "new": "text"}])
+            self.do("table add-index T by_new --partition-key new:N")  # From now on that item is refused.
+        self.assertEqual(running.returncode, 3)
+        self.assertEqual(self.quiet("item undo T old"), "restored 4 items\n")
+        self.assertEqual(self.contents(), self.before)
 
 
 if __name__ == "__main__":

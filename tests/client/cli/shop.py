@@ -68,10 +68,12 @@ class Terminal:
 class Shop(unittest.TestCase):
     """The tests of a class share a node. Each has its own folder, and the table `self.table`, which its lines call T."""
 
+    settings = "groups = 2\n"
+
     @classmethod
     def setUpClass(cls):
         cls.top = cls.enterClassContext(folder())
-        (cls.top / "node.toml").write_text("groups = 2\n")
+        (cls.top / "node.toml").write_text(cls.settings)
         cls.node = cls.start("node", cls.addClassCleanup)
 
     @classmethod
