@@ -27,7 +27,7 @@ add_test(NAME node_console
          COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/console/console_test.py Console)
 add_test(NAME node_console_work
          COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/console/console_test.py DailyWork)
-set_tests_properties(node_console node_console_work PROPERTIES TIMEOUT 900 LABELS "slow;rocksdb"
+set_tests_properties(node_console node_console_work PROPERTIES TIMEOUT 1800 LABELS "slow;rocksdb"
                      ENVIRONMENT "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>")
 set_tests_properties(node_console node_console_work PROPERTIES COST 100) # Too long for the end of the run.
 

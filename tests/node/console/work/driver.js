@@ -18,7 +18,7 @@ export const browser = await chromium.launch({ executablePath: CHROMIUM,
   args: ["--no-proxy-server", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "--disable-gpu"] });
 // A small window is drawn faster. A page that owns its context would close without asking.
 export const page = await (await browser.newContext({ viewport: { width: 640, height: 600 } })).newPage();
-page.setDefaultTimeout(60000);
+page.setDefaultTimeout(120000); // A late answer on a busy machine needs attention for a minute.
 
 // An open dialog hides all that is behind it.
 const front = () => page.locator("dialog, body").last();

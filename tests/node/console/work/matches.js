@@ -13,11 +13,11 @@ const byId = (items) => [...items].sort((a, b) => a.id.S.localeCompare(b.id.S));
 const search = (table, ...filters) =>
   visit("items", { table, filters: JSON.stringify(filters.map(([name, is, value = "", end]) => ({ name, is, type: "", value, end }))) });
 
-async function download(format) {
+async function download(format, notice = "Downloaded") {
   await press("Download");
   await choose(field("Format"), format);
   await picture("download");
-  const [file] = await Promise.all([page.waitForEvent("download"), press("Download")]);
+  const [file] = await Promise.all([page.waitForEvent("download"), sees("#notice", notice), press("Download")]);
   await closed();
   return readFileSync(await file.path(), "utf8");
 }
@@ -26,6 +26,18 @@ async function upload(text) {
   await press("Upload");
   const [chooser] = await Promise.all([page.waitForEvent("filechooser"), field("File").press("Space")]);
   await chooser.setFiles({ name: "items", mimeType: "text/plain", buffer: Buffer.from(text) });
+}
+
+// The console names a refusal for a minute.
+function exceedBudget(table) {
+  for (let tries = 0, problem = ""; !problem.includes("throttled"); tries++) {
+    assert.ok(tries < 200, problem);
+    try {
+      fastpath(`--timeout 1 item put ${table} {"id":"b","text":"${"x".repeat(50000)}"}`);
+    } catch (error) {
+      problem = error.stderr;
+    }
+  }
 }
 
 export const matchSteps = {
@@ -115,9 +127,9 @@ export const matchSteps = {
     await visit("items", { table: "sales" });
     const lines = await download("jsonl");
     await search("sales", ["total", "LT", "5"]);
-    assert.deepEqual((await download("csv")).split("\r\n").sort(), ["", 'c0,"{""city"": ""Köln""}",0,AP8=,test,"<<""web"">>",0',
+    const csv = await download("csv", /CSV does not keep .*tags/);
+    assert.deepEqual(csv.split("\r\n").sort(), ["", 'c0,"{""city"": ""Köln""}",0,AP8=,test,"<<""web"">>",0',
       "id,address,code,seal,status,tags,total", `odd,,,,"'=1+1,""x""\n",,-${DIGITS}`]);
-    await sees("#notice", /CSV does not keep .*tags/);
     fastpath("table create laptop --partition-key id:S");
     await visit("items", { table: "laptop" });
     await upload(lines);
@@ -217,6 +229,7 @@ export const matchSteps = {
     assert.equal(stored("laptop").length, 28);
     await press("Turn on");
     await closed();
+    while (stored("laptop").length > 26) await page.waitForTimeout(200); // The groups get the setting later, and the dialog counts once.
     await press("Delete table");
     await sees("dialog", /laptop on 127.* has 26 items/);
     await visit("items", { table: "laptop", key: "t2" });
@@ -231,18 +244,13 @@ export const matchSteps = {
     await sees("[aria-label=Cluster]", "Healthy");
     fastpath("table create tight --partition-key id:S");
     fastpath("table update tight --max-write-units 1 --enforce on");
-    for (let tries = 0, problem = ""; !problem.includes("throttled"); tries++) {
-      assert.ok(tries < 200, problem);
-      try {
-        fastpath(`--timeout 1 item put tight {"id":"b","text":"${"x".repeat(50000)}"}`);
-      } catch (error) {
-        problem = error.stderr;
-      }
-    }
+    exceedBudget("tight");
     await sees("[aria-label=Cluster]", "Needs attention");
     await picture("attention");
+    exceedBudget("tight");
     await page.locator("tr", { hasText: /^tightthrottled by the table's budget/ }).getByRole("link", { name: "Budget" }).click();
     await sees("dl > div", /^Capacityenforced/);
+    exceedBudget("tight");
     await visit("tables");
     await sees("tr", /^tightneeds attention/);
     await visit("items", { table: "tight" });

@@ -1,5 +1,6 @@
 // The state of a paired table. The steps write the records of client/hybrid/state/records.h, as a daemon would.
 import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
 import { MARKUP, fastpath, page, picture, put, reload, sees, visit } from "./driver.js";
 
 const list = (...texts) => ({ L: texts.map((S) => ({ S })) });
@@ -10,12 +11,19 @@ const LEASE = record("lease", { holder: { S: "db-2, process 4711" } });
 let space;
 const mapping = (fields) => record("mapping/orders", { state: { S: "live" }, space, verified: { N: "1798500000" }, ...fields });
 
+// A daemon renews its report, which would else be old after 20 s. One that a step has dated far off stays so.
+function renewReport() {
+  const nowS = Math.round(Date.now() / 1000);
+  execFile(`${process.env.FASTPATH_BIN}/fastpath`, ["item", "update", "fastpath_pair", "--key", '"shop/status"', "--set", `at=${nowS}`,
+    "--where", `"at" BETWEEN ${nowS - 100} AND ${nowS}`]);
+}
+let renewing;
+
 async function shows(verdict, text, ...records) {
   put("fastpath_pair", status(), mapping());
   if (records.length > 0) put("fastpath_pair", ...records);
   await visit("pair", { table: "orders" });
-  assert.equal(await page.textContent(".heading .badge"), verdict);
-  assert.match(await page.textContent("#view"), text);
+  await page.locator("#view", { hasText: text, has: page.locator(".heading .badge").getByText(verdict, { exact: true }) }).waitFor();
 }
 
 export const pairSteps = {
@@ -23,6 +31,7 @@ export const pairSteps = {
     await visit("pair", { table: "orders" });
     await sees("#view", "No pair");
     fastpath("table create fastpath_pair --partition-key key:S --ttl expires");
+    renewing = setInterval(renewReport, 4000).unref();
     space = { N: `${JSON.parse(fastpath("--json table describe orders")).space}` };
     await shows("needs attention", /no daemon is active.*not following.*was live/);
     await shows("healthy", /db-2.*ordersorderslive.*2 ms/, LEASE, record("mapping/other", { state: { S: "stopped" }, space: { N: "1" } }));
@@ -66,6 +75,7 @@ export const pairSteps = {
     });
     await sees(".problem", "last answer is");
     assert.equal(await page.locator(".badge.good").count(), 0);
+    clearInterval(renewing);
     await page.unrouteAll();
     await reload();
   },
