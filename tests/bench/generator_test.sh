@@ -40,5 +40,5 @@ done
 
 if [[ -n ${FASTPATH_LONG:-} ]]; then
   step 'the whole training'
-  FASTPATH_BENCH_PORT=$(free_ports) expect_said '' "$root/bench/train" --bin "$bin" --seconds 1
+  FASTPATH_PROFILE=absent FASTPATH_BENCH_PORT=$(free_ports) expect_said '' "$root/bench/train" --bin "$bin" --seconds 1
 fi
