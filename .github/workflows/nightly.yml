@@ -41,6 +41,8 @@ jobs:
           # Only this system's Patroni and PostgreSQL can keep the pair's slot.
           - {name: debian-13, image: "debian:13", command: tests/run && tests/run --long --strict hybrid_patroni}
           - {name: tuned, image: "debian:12", command: tests/run --tuned --short && tests/run --tuned fault_kill}
+          # A release is also tuned with this system's compiler and binutils.
+          - {name: tuned-13, image: "debian:13", command: tests/run --tuned --short}
           - {name: ubuntu-24.04, image: "ubuntu:24.04", command: tests/run}
           - {name: ubuntu-26.04, image: "ubuntu:26.04", command: tests/run}
     uses: ./.github/workflows/suites.yml
