@@ -32,6 +32,8 @@ add_test(NAME package_mounts COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/mounts_test.sh 
 set_tests_properties(package_mounts PROPERTIES TIMEOUT 60 SKIP_RETURN_CODE 77)
 add_test(NAME package_clock COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/clock_test.sh ${CMAKE_SOURCE_DIR})
 set_tests_properties(package_clock PROPERTIES TIMEOUT 200)
+add_test(NAME package_tune COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/tune_test.sh ${CMAKE_SOURCE_DIR})
+set_tests_properties(package_tune PROPERTIES TIMEOUT 120)
 add_test(NAME package_mentions COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/mentions_test.py
          ${CMAKE_SOURCE_DIR} $<TARGET_FILE_DIR:fastpathd> ${CMAKE_BINARY_DIR})
 set_tests_properties(package_mentions PROPERTIES TIMEOUT 300)
