@@ -49,8 +49,10 @@ def accelerate(target: Any = _NO_TARGET, *, required: bool = False, bundles: boo
 
     A second call for the same client does nothing, and raises ValueError if its options differ.
     """
-    if isinstance(skip_hooks, str):
-        raise TypeError("skip_hooks must be a list of names, not one name")
+    if isinstance(skip_hooks, str) or not isinstance(skip_hooks, Iterable):
+        raise TypeError(f"skip_hooks must be a list of names, not {skip_hooks!r}")
+    if cache and not isinstance(cache, Mapping):
+        raise TypeError(f"cache must map names of tables to Cache objects, but is {cache!r}")
     if trace is not None and not callable(trace):
         raise TypeError(f"trace must be a function, not {trace!r}")
     for table, limits in (cache or {}).items():
@@ -72,6 +74,8 @@ def status(target: object) -> Status:
 def bust(target: object, table: str, key: Mapping[str, Any] | None = None) -> None:
     """Drops an item from this process's cache, or all items of the table. `key` has the same form as in `get_item`."""
     if _is_real(client := _client_of(target)) and (driver := Driver.of(client)):
+        if not isinstance(table, str):
+            raise TypeError(f"bust takes the name of a table, not {table!r}")
         driver.bust(table, key)
 
 

@@ -14,7 +14,7 @@ from typing import Any
 from . import _clock
 from ._bundles import Bundler
 from ._cache import Caches, describe_hit, written_by
-from ._calls import Codec, note_outcome, send_again, send_first, to_body
+from ._calls import Codec, note_outcome, note_payment, send_again, send_first, to_body
 from ._hooks import READS, Hook, is_the_sdks
 from ._sdk import Json, Sdk, checksum_error, features_in_use, raw_headers
 from ._seams import LAYERS
@@ -141,6 +141,7 @@ class HookedCall:
         for name, value in self._bundler.transport.signer.headers(signer.credentials, exchange.operation, exchange.body).items():
             request.headers.set_raw(name, value)
             exchange.headers[name.lower()] = value
+        request.context["timestamp"] = exchange.headers["x-amz-date"]
 
     def encode_headers(self, encode: Layer, headers: Any) -> None:
         """botocore appends an encoded copy of each header, which doubles the work of its next layer."""
@@ -212,6 +213,7 @@ class HookedCall:
         if outcome is None:
             return self._end(exchange)
         exchange.outcome = outcome
+        note_outcome(request, outcome)
         return outcome
 
     def _end(self, exchange: _Exchange) -> Outcome:
@@ -241,7 +243,7 @@ class HookedCall:
             if exchange.hit:
                 describe_hit(response[1], exchange.encoded)
             elif exchange.request and exchange.outcome:
-                note_outcome(exchange.request, exchange.outcome, made["context"])
+                note_payment(exchange.request, made["context"])
             elif not exchange.refusal:
                 self._exchange, self._unusual = None, True  # A hook has answered the first try, and may have sent it.
         return policy(attempts, model, made, response, error)

@@ -31,11 +31,17 @@ def to_body(encoded: Json) -> bytes:
     return _to_json(encoded).encode()
 
 
-def note_outcome(request: Request, outcome: Outcome, context: Json) -> None:
-    """Must follow a try, before the SDK's policy is asked with this context."""
+def note_outcome(request: Request, outcome: Outcome) -> None:
+    """Must follow a try that may be repeated."""
     if request.invocation and not (isinstance(outcome, UNSENT_ERRORS) or _is_refusal(outcome, _THROTTLED)):
         request.in_doubt = True
-    context[PREPAID], request.prepaid = request.prepaid, False
+
+
+def note_payment(request: Request, context: Json) -> None:
+    """Must follow a try, before the SDK's policy is asked with this context."""
+    context.pop(PREPAID, None)
+    if request.prepaid:
+        context[PREPAID], request.prepaid = True, False
 
 
 def send_first(request: Request, bundler: Bundler) -> Outcome:
@@ -43,7 +49,8 @@ def send_first(request: Request, bundler: Bundler) -> Outcome:
     outcome = bundler.send(request)
     if not request.barred:
         return outcome
-    note_outcome(request, outcome, {})
+    note_outcome(request, outcome)
+    note_payment(request, {})
     return send_again(request, bundler, request.credentials) or outcome
 
 
@@ -121,7 +128,8 @@ class Shortcut:
                 return result, outcome
             else:
                 response = self.sdk.parse(operation, *outcome)
-            note_outcome(request, outcome, context)
+            note_outcome(request, outcome)
+            note_payment(request, context)
             delay_s = handlers.retry_delay_s(operation, request.attempt, context, response, error)
             later = None if delay_s is None else self._retry(request, bundler, delay_s)
             if later is None:

@@ -1,11 +1,12 @@
 """Replaces a client's _make_api_call, and gives each call to the cache, the shortcut, its hooks or the SDK. Thread-safe."""
 
+import contextlib
 import dataclasses
 import inspect
 import os
 import threading
 import warnings
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from typing import Any, NamedTuple
 
 from ._beneath import Beneath, HookedCall
@@ -14,7 +15,7 @@ from ._cache import Caches, TableCache, describe_hit, written_by
 from ._calls import Codec, Shortcut
 from ._encoding import UNUSUAL
 from ._hooks import OPERATIONS, READS, Handlers, Survey, Watch, is_the_sdks, mocked_method_of_http
-from ._sdk import VERSION, Json, Sdk, Unsupported
+from ._sdk import VERSION, Json, Sdk, Unsupported, given_endpoint
 from ._seams import LAYERS, insert_seams, method_of_class
 from ._signing import Credentials, fit_in_headers
 from ._transport import Answer, Transport
@@ -32,7 +33,7 @@ class Options(NamedTuple):
 class _Verdict(NamedTuple):
     watch: Watch | None
     way: Shortcut | Beneath | str  # A text tells why the SDK makes all calls.
-    tolerated: bool = False  # The hook is named in skip_hooks, or is a mock of HTTP, so `required` only warns of it.
+    tolerated: bool = False  # The hook is named in skip_hooks, or is likely a test's, so `required` only warns of it.
 
 
 class _Process:
@@ -53,7 +54,8 @@ class Driver:
     def __init__(self, client: Any, options: Options) -> None:
         self.options = options
         self._client = client
-        self._own_call, self._close_sdk = vars(client).get("_make_api_call"), client.close
+        self._own_call, self._own_close = vars(client).get("_make_api_call"), vars(client).get("close")
+        self._endpoint: str | None = None  # The first one, to which all connections go.
         self._processes: dict[int, _Process] = {}
         self._warned: str | None = None
         self._verdict = self._judge()
@@ -80,27 +82,32 @@ class Driver:
     def bust(self, table: str, key: Mapping[str, Any] | None) -> None:
         """A hook may change keys, so then all items go."""
         way = self._current_verdict().way
-        encoded = way.codec.encode("GetItem", {"TableName": table, "Key": dict(key)}) if isinstance(way, Shortcut) and key else None
+        encoded = None
+        if isinstance(way, Shortcut) and isinstance(key, Mapping):
+            encoded = way.codec.encode("GetItem", {"TableName": table, "Key": dict(key)})
         self._process().caches.evict([(table, encoded["Key"] if encoded else None)])
 
     def _close(self) -> Any:
         if bundler := self._process().bundler:
             bundler.transport.close_idle()
-        return self._close_sdk()
+        return (self._own_close or method_of_class(self._client, "close"))()
 
     def _judge(self) -> _Verdict:
         client, named, watch = self._client, self.options.skip_hooks, None
         if inspect.iscoroutinefunction(type(client).close):
             return _Verdict(None, "the client uses asyncio, for which there is no driver")
         try:
-            watch, survey = Watch(client), Survey(client, self._own_call)
+            watch = Watch(client)
+            survey = Survey(client, self._own_call)
             survey.prepare_for_threads()
             for hook in sorted(survey.hooks, key=lambda each: each.name in named):
                 if obstacle := hook.obstacle(named):
                     return _Verdict(watch, obstacle, hook.name in named)
             if mocked := mocked_method_of_http():
                 return _Verdict(watch, f"a test has mocked the method '{mocked}' of the SDK's HTTP client", tolerated=True)
-            sdk = Sdk(client)
+            sdk, self._endpoint = Sdk(client), self._endpoint or given_endpoint(client)
+            if given_endpoint(client) != self._endpoint:
+                return _Verdict(watch, "other code has changed the client's endpoint", tolerated=True)
             if survey.allows_shortcut:
                 return _Verdict(watch, Shortcut(sdk, Handlers(client, sdk, survey.used), Codec(sdk, *survey.converters())))
             if insert_seams(client):
@@ -138,16 +145,14 @@ class Driver:
         call = Call(operation_name, api_params.get("TableName"))
         if self.options.trace is None:
             return self._route(call, api_params)
-        with self.options.trace(call):
+        with _harmless(self.options.trace(call)):
             try:
                 result = self._route(call, api_params)
-                _describe(call, result)
-                return result
             except BaseException as error:
                 _describe(call, getattr(error, "response", None))
-                failure = error
                 raise
-        raise failure  # A trace cannot swallow the call's error.
+            _describe(call, result)
+            return result
 
     def _route(self, call: Call, parameters: Json) -> Json:
         operation, process = call.operation, self._process()
@@ -227,6 +232,25 @@ class Driver:
             call.attempts = request.attempt
             if request.bundled:
                 process.count("bundled")
+
+
+@contextlib.contextmanager
+def _harmless(trace: contextlib.AbstractContextManager[object]) -> Iterator[None]:
+    """The end of a trace can neither swallow a call's error, nor make a write look failed."""
+    trace.__enter__()
+    failure: tuple[Any, Any, Any] = (None, None, None)
+    try:
+        yield
+    except BaseException as error:
+        failure = (type(error), error, error.__traceback__)
+        raise
+    finally:
+        try:
+            trace.__exit__(*failure)
+        except Exception as fault:
+            if fault is not failure[1]:
+                warnings.warn(f"the trace has raised {fault!r}", RuntimeWarning)
+        del failure  # It would keep this frame in a cycle.
 
 
 def _describe(call: Call, response: object) -> None:

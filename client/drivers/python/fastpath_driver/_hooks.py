@@ -14,7 +14,7 @@ import botocore.history  # type: ignore
 import urllib3  # type: ignore
 from boto3.dynamodb.types import TypeDeserializer, TypeSerializer  # type: ignore
 
-from ._sdk import Json, Sdk
+from ._sdk import Json, Sdk, given_endpoint
 from ._seams import Seam, honour_prepaid_retries, separate_builders
 
 READS = frozenset({"GetItem", "Query", "Scan", "BatchGetItem", "TransactGetItems"})
@@ -48,14 +48,15 @@ _USED = {*_OF_RESOURCES, *_NEEDS_RETRY, _LIMIT_RATE, _RELEASE_QUOTA}
 _PYNAMODB_HEADERS = "pynamodb.connection.base.Connection._before_send"
 
 # Tracers and mocks replace these methods, in the class or in the object.
-_METHODS = (("", "_make_request"), ("_serializer.", "serialize_to_request"), ("_request_signer.", "get_auth_instance"),
-            ("_endpoint.", "make_request"), ("_endpoint.", "prepare_request"), ("_endpoint.", "_send"), ("_endpoint.http_session.", "send"),
-            ("_endpoint._response_parser_factory.", "create_parser"))
-# They replace these only in the class. Recorders such as VCR.py replace the class of connections.
-_LOWER = ("client.BaseClient._emit_api_params", "client.BaseClient._convert_to_request_dict", "endpoint.Endpoint._send_request",
-          "client.BaseClient._resolve_endpoint_ruleset", "endpoint.Endpoint._do_get_response", "signers.RequestSigner.sign",
-          "endpoint.Endpoint.create_request", "endpoint.Endpoint._get_response", "serialize.JSONSerializer.serialize_to_request",
-          "auth.SigV4Auth.add_auth", "parsers.JSONParser.parse",
+_METHODS = ("_make_request", "_emit_api_params", "_convert_to_request_dict", "_resolve_endpoint_ruleset", "meta.events.emit",
+            "meta.events.emit_until_response", "_serializer.serialize_to_request", "_request_signer.get_auth_instance",
+            "_request_signer.sign", *(f"_endpoint.{name}" for name in (
+                "make_request", "_send_request", "create_request", "prepare_request", "_get_response", "_do_get_response", "_send",
+                "_needs_retry", "http_session.send", "_response_parser_factory.create_parser")))
+# These are watched in the class, since a seam hides them or no object lasts. Recorders such as VCR.py replace the class of connections.
+_LOWER = ("validate.ParamValidationDecorator.serialize_to_request", "serialize.JSONSerializer.serialize_to_request",
+          "signers.RequestSigner.get_auth_instance", "auth.SigV4Auth.add_auth", "awsrequest.AWSRequest.prepare", "endpoint.Endpoint._send",
+          "endpoint.Endpoint._needs_retry", "parsers.ResponseParserFactory.create_parser", "parsers.JSONParser.parse",
           *(f"awsrequest.AWS{scheme}ConnectionPool.{name}" for scheme in ("HTTP", "HTTPS") for name in ("urlopen", "ConnectionCls")))
 # The driver does the work of these itself, so it cannot lie beneath their replacements.
 _NEVER_RUN = {"serialize_to_request", "get_auth_instance", "add_auth", "_send", "send", "urlopen", "ConnectionCls"}
@@ -64,12 +65,12 @@ _OF_HTTP = [*((pool, name) for pool in (botocore.awsrequest.AWSHTTPConnectionPoo
               for name in ("_make_request", "_get_conn")),
             (botocore.awsrequest.AWSHTTPConnection, "request"), (botocore.awsrequest.AWSHTTPSConnection, "request"),
             (urllib3.connection.HTTPConnection, "request"), (urllib3.connection.HTTPConnection, "getresponse"),
-            (http.client.HTTPConnection, "send"), (http.client.HTTPConnection, "getresponse")]
+            *((http.client.HTTPConnection, name) for name in ("putrequest", "endheaders", "send", "getresponse"))]
 _watched_lower = operator.attrgetter(*_LOWER)
 # The emitter replaces its _lookup_cache whenever a handler comes or goes.
 _watched = operator.attrgetter("meta.events._emitter._lookup_cache", "_request_signer._credentials", "__class__._make_api_call",
-                               *(f"{owner}__class__.{name}" for owner, name in _METHODS))
-_watched_in_objects = operator.attrgetter(*(owner + name for owner, name in _METHODS))
+                               "__class__._resolve_endpoint_ruleset", *_METHODS)
+_watched_in_objects = operator.attrgetter(*_METHODS)
 _CONVERTERS = [vars(TypeSerializer), vars(TypeDeserializer)]
 _HISTORY = botocore.history.get_global_history_recorder()
 _SUCCESS = SimpleNamespace(status_code=200, headers={})
@@ -92,19 +93,21 @@ class Watch:
 
     def __init__(self, client: Any) -> None:
         self._client = client
-        self._objects, self._methods = _watched(client) + _watched_lower(botocore), _watched_in_objects(client)
-        self._kinds, self._records = [*map(type, self._objects + self._methods)], _HISTORY._enabled
+        self._objects = self._look()
+        self._kinds, self._records = [*map(type, self._objects)], _HISTORY._enabled
         self._converters, self._of_http = [dict(each) for each in _CONVERTERS], _methods_of_http()
 
-    def changed(self) -> bool:
+    def _look(self) -> tuple[Any, ...]:
         try:
-            objects, methods = _watched(self._client) + _watched_lower(botocore), _watched_in_objects(self._client)
-        except AttributeError:
-            return True
+            return (*_watched(self._client), *_watched_lower(botocore), given_endpoint(self._client))
+        except (AttributeError, LookupError):  # A test may put the missing part back.
+            return (None,)
+
+    def changed(self) -> bool:
+        objects = self._look()
         # A wrapper of the library wrapt is made anew at each access, and claims to equal its function. Only its type shows it.
-        return (objects[0] is not self._objects[0] or objects != self._objects or methods != self._methods
-                or [*map(type, objects + methods)] != self._kinds or _HISTORY._enabled != self._records or _CONVERTERS != self._converters
-                or _methods_of_http() != self._of_http)
+        return (objects[0] is not self._objects[0] or objects != self._objects or [*map(type, objects)] != self._kinds
+                or _HISTORY._enabled != self._records or _CONVERTERS != self._converters or _methods_of_http() != self._of_http)
 
 
 class Hook(NamedTuple):
@@ -152,9 +155,8 @@ class Survey:
 
     def __init__(self, client: Any, own_call: Any) -> None:
         methods = [("_make_api_call", own_call or type(client)._make_api_call),
-                   *zip((name for _, name in _METHODS), _watched_in_objects(client)),
-                   *zip((path.rpartition(".")[2] for path in _LOWER), _watched_lower(botocore))]
-        self.hooks = [Hook(name) for name, method in methods if not is_the_sdks(method)]
+                   *zip(_METHODS + _LOWER, _watched_in_objects(client) + _watched_lower(botocore))]
+        self.hooks = [Hook(path.rpartition(".")[2]) for path, method in methods if not is_the_sdks(method)]
         used, *others = [self._sort_handlers(client, operation) for operation in sorted(OPERATIONS)]
         self.used = used  # The SDK's handlers that the shortcut needs, by name.
         self.allows_shortcut = (not self.hooks and not _HISTORY._enabled and all(each == used for each in others)

@@ -35,6 +35,16 @@ class Unsupported(Exception):
     """The driver cannot do what the SDK would do for this client. The text says why."""
 
 
+class _OddError(ConnectionError):
+    """Carries an exception from the opening of a connection that is none of the network's, such as a test's ban on sockets."""
+
+
+def given_endpoint(client: Any) -> str | None:
+    """The SDK's rules read it at each call."""
+    url: str | None = client._ruleset_resolver._builtins["SDK::Endpoint"]
+    return url
+
+
 def is_readable(idle: socket.socket) -> bool:
     """An idle connection becomes readable when its server closes it."""
     return bool(urllib3.util.wait_for_read(idle, timeout=0))
@@ -75,7 +85,7 @@ class Sdk:
     def __init__(self, client: Any) -> None:
         self._client = client
         config, url = client.meta.config, urllib.parse.urlsplit(client.meta.endpoint_url)
-        self.url = f"{url.scheme}://{url.netloc}/"
+        self.url = urllib.parse.urlunsplit((url.scheme, url.netloc, "/", "", url.fragment))
         self.host = url.netloc.lower().removesuffix(":443" if url.scheme == "https" else ":80")
         self.region: str = client._request_signer.region_name
         self.user_agent = f"{config.user_agent} fastpath-driver"  # The gateway adapts long numbers to the SDK that this names.
@@ -99,9 +109,8 @@ class Sdk:
     def _check_settings(self, url: urllib.parse.SplitResult) -> None:
         client = self._client
         config, signer, model = client.meta.config, client._request_signer, client.meta.service_model
-        rules = client._ruleset_resolver._builtins
         obstacles = {
-            "the client has no endpoint_url, so the SDK chooses one of AWS's for each call": not rules["SDK::Endpoint"],
+            "the client has no endpoint_url, so the SDK chooses one of AWS's for each call": not given_endpoint(client),
             "the endpoint_url has more than a host and a port": url.path not in ("", "/") or url.query or "@" in url.netloc,
             "the client uses a proxy": client._endpoint.http_session._proxy_config.proxy_url_for(self.url),
             "the client has no credentials": not hasattr(signer._credentials, "get_frozen_credentials"),
@@ -150,15 +159,17 @@ class Sdk:
 
     def connect(self) -> socket.socket:
         """The SDK opens the socket, so its timeout, authorities, certificate and check of the host's name all apply."""
-        connection = self._new_connection()
-        connection._new_conn = self._open_socket
         try:
-            connection.connect()
-            opened: socket.socket = connection.sock
-            connection.sock = None
-            return opened
-        finally:
-            connection.close()
+            with contextlib.closing(self._new_connection()) as connection:
+                connection._new_conn = self._open_socket
+                connection.connect()
+                opened: socket.socket = connection.sock
+                connection.sock = None
+                return opened
+        except NETWORK_ERRORS:
+            raise
+        except Exception as error:
+            raise _OddError(error) from error
 
     def network_error(self, cause: Exception) -> Exception:
         """Returns the SDK's error for one of NETWORK_ERRORS."""
@@ -170,6 +181,7 @@ class Sdk:
                  (urllib3.exceptions.NewConnectionError, botocore.exceptions.EndpointConnectionError),
                  (urllib3.exceptions.ConnectTimeoutError, botocore.exceptions.ConnectTimeoutError),
                  (TimeoutError, botocore.exceptions.ReadTimeoutError),
+                 (_OddError, botocore.exceptions.HTTPClientError),
                  (Exception, botocore.exceptions.ConnectionClosedError))
         error: Exception = next(kind for causes, kind in kinds if isinstance(cause, causes))(endpoint_url=self.url, error=cause)
         error.__cause__ = cause

@@ -69,7 +69,9 @@ class Hooks(DriverTest):
         above = [(client, "_make_api_call"), (client, "_emit_api_params"), (client, "_convert_to_request_dict"), (db, "_make_request"),
                  (client, "_resolve_endpoint_ruleset"), (endpoint, "make_request"), (endpoint, "prepare_request"),
                  (endpoint, "create_request"), (endpoint, "_get_response"), (botocore.signers.RequestSigner, "sign"),
-                 (botocore.parsers.ResponseParser, "parse")]
+                 (botocore.parsers.ResponseParser, "parse"), (endpoint, "_needs_retry"), (db._endpoint, "_needs_retry"),
+                 (botocore.awsrequest.AWSRequest, "prepare"), (db, "_emit_api_params"), (db, "_resolve_endpoint_ruleset"),
+                 (db._endpoint, "_get_response"), (db._request_signer, "sign")]
         below = [(db._endpoint.http_session, "send"), (endpoint, "_send"), (db._endpoint, "_send"), (botocore.auth.SigV4Auth, "add_auth"),
                  (botocore.serialize.JSONSerializer, "serialize_to_request"), (db._serializer, "serialize_to_request"),
                  (pool.__base__, "urlopen")]
@@ -125,7 +127,7 @@ class Hooks(DriverTest):
             self.assertEqual(self.server.requests, [])
 
     def test_other_spellings_of_the_endpoint_are_no_change(self):
-        for url in (f"{self.server.url}/", self.server.url.replace("127.0.0.1", "LocalHost")):
+        for url in (f"{self.server.url}/", f"{self.server.url}#a", self.server.url.replace("127.0.0.1", "LocalHost")):
             db = hooked(fast(types.SimpleNamespace(url=url, key=self.server.key), user_agent_extra="é"), "after-call", lambda **_: None)
             self.assertEqual(([get(db) for _ in range(2)][1].keys(), status(db).calls), ({"ResponseMetadata"}, Calls(accelerated=2)))
 
@@ -216,12 +218,60 @@ class Hooks(DriverTest):
         for method in ("urllib3.HTTPConnectionPool._make_request", "urllib3.HTTPConnectionPool._get_conn",
                        "urllib3.connection.HTTPConnection.request", "botocore.awsrequest.AWSHTTPConnection.request",
                        "urllib3.connection.HTTPConnection.getresponse", "http.client.HTTPConnection.getresponse",
-                       "http.client.HTTPConnection.send"):
+                       "http.client.HTTPConnection.send", "http.client.HTTPConnection.putrequest", "http.client.HTTPConnection.endheaders"):
             for autospec in (None, True):
                 with self.subTest(method, autospec=autospec), mock.patch(method, autospec=autospec, side_effect=ConnectionResetError):
                     self.assertRaises(botocore.exceptions.ConnectionClosedError, get, db)
                     self.assertRegex(status(db).reason, f"mocked .*{method.rpartition('.')[2]}")
                 self.assertTrue(status(db).accelerated)
+
+    def test_the_driver_returns_after_a_mock_of_a_whole_part(self):
+        db = accelerate(sdk(self.server))
+        for owner, name, method in ((db._endpoint, "http_session", "send"), (db, "_endpoint", "make_request"), (db.meta, "events", "emit")):
+            with self.subTest(name):
+                with mock.patch.object(owner, name, mock.MagicMock(**{f"{method}.side_effect": ZeroDivisionError})):
+                    self.assertRaises(ZeroDivisionError, get, db)
+                    if owner is not db.meta:
+                        self.assertIn("has replaced", status(db).reason)
+                self.assertIsNone(status(db).reason)
+        with mock.patch.object(db, "_serializer", None):
+            self.assertFalse(status(db).accelerated)
+        self.assertEqual((status(db).reason, self.server.requests), (None, []))
+
+    def test_a_mock_of_close_runs(self):
+        db = fast(self.server)
+        with mock.patch("botocore.client.BaseClient.close", return_value="mocked"):
+            self.assertEqual(db.close(), "mocked")
+
+    def test_a_mock_that_forbids_connections_gives_the_sdks_error(self):
+        self.without_delays()
+        with mock.patch("urllib3.util.connection.create_connection", side_effect=RuntimeError("forbidden")) as connect:
+            self.assertEqual(outcome(add, fast(self.server, attempts=2)), outcome(add, sdk(self.server, attempts=2)))
+        self.assertEqual(connect.call_count, 4)
+
+    def test_a_replaced_policy_of_retries_cannot_repeat_an_old_write(self):
+        def again(attempts, *_):
+            self.pass_time(61)
+            return attempts < 3
+
+        self.server.script([CLOSE])
+        db = hooked(sdk(self.server), "after-call", lambda **_: None)
+        db._endpoint._needs_retry = again
+        self.assertRaises(botocore.exceptions.ConnectionClosedError, add, accelerate(db, required=True))
+        self.assertEqual(len(self.server.requests), 1)
+
+    def test_hooks_see_the_context_of_the_sdk(self):
+        seen = []
+        for db in (sdk(self.server), fast(self.server)):
+            get(hooked(db, "after-call", lambda context, **_: seen.append((sorted(context), len(context["timestamp"])))))
+        self.assertEqual(*seen)
+
+    def test_the_sdk_follows_a_changed_endpoint(self):
+        get(db := accelerate(sdk(self.server)))
+        with mock.patch.dict(db._ruleset_resolver._builtins, {"SDK::Endpoint": f"{self.server.url}/other"}):
+            get(db)
+            self.assertIn("changed the client's endpoint", status(db).reason)
+        self.assertEqual((self.server.requests[1].raw.split()[1], status(db).reason), (b"/other", None))
 
     def test_status_tells_that_the_end_of_a_patch_has_removed_the_driver(self):
         patched, assigned = sdk(self.server), sdk(self.server)
@@ -297,8 +347,10 @@ class Hooks(DriverTest):
         db = fast(self.server, "resource")
         for target in (None, dict, session.client("dynamodbstreams", endpoint_url=self.server.url)):
             self.assertRaisesRegex(TypeError, "expected boto3's", accelerate, target)
-        for name, value in (("skip_hooks", "name"), ("trace", 1), ("cache", {"things": 5})):
+        for name, value in (("skip_hooks", "name"), ("skip_hooks", None), ("trace", 1), ("cache", {"things": 5}), ("cache", ["things"])):
             self.assertRaisesRegex(TypeError, name, accelerate, db, **{name: value})
+        self.assertRaisesRegex(TypeError, "name of a table", bust, db, db.Table("things"))
+        bust(db, "things", "no key")
         for age in (0, float("nan"), float("inf"), "1"):
             self.assertRaisesRegex(ValueError, "max_age_s", Cache, age)
         accelerate(db.Table("things"), required=True)
@@ -320,6 +372,19 @@ class Traces(DriverTest):
                                  Call("GetItem", "things", accelerated=True, cached=True, request_id="ID"),
                                  Call("ListTables", None, attempts=1, request_id="ID"),
                                  Call("UpdateItem", "things", accelerated=True, attempts=1, request_id="ID")])
+
+    def test_a_trace_that_fails_at_its_end_changes_no_outcome(self):
+        @contextlib.contextmanager
+        def faulty(_):
+            try:
+                yield
+            finally:
+                raise OSError("the exporter is down")
+
+        for reply in (answer(), refusal("ConditionalCheckFailedException")):
+            self.server.script(reply)
+            with self.assertWarnsRegex(RuntimeWarning, "exporter is down"):
+                self.assertEqual(outcome(add, accelerate(sdk(self.server), trace=faulty)), outcome(add, sdk(self.server)))
 
     def test_lambdas_trace_is_passed_on(self):
         with mock.patch.dict(os.environ, AWS_LAMBDA_FUNCTION_NAME="f", _X_AMZN_TRACE_ID="Root=1-ab;Odd=\n"):
