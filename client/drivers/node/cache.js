@@ -161,9 +161,10 @@ class Cache {
     this.#tables = new Map(tables.map(([name, limits]) => [name, new TableCache(limits)]));
   }
 
-  /** @param {string} table @param {Json} [key] */
+  /** If the table is unclear, all are emptied. @param {string} table @param {Json} [key] */
   bust(table, key) {
-    this.#tables.get(table)?.evict(key);
+    if (typeof table === 'string') this.#tables.get(table)?.evict(key);
+    else this.#evict();
   }
 
   /** Evicts at the start and at the end of a write, whatever its outcome. Without parameters, it evicts all.

@@ -57,7 +57,7 @@ class Driver {
   /** @returns {Promise<Status>} */
   async status() {
     const link = this.#currentLink();
-    const reason = this.#obstacle ?? await link.refresh().then(() => link.obstacle, String);
+    const reason = this.#obstacle ?? await link.refresh().then(() => link.obstacle ?? link.flaw, String);
     return {
       accelerated: !reason,
       reason,
@@ -126,7 +126,10 @@ class Driver {
     this.#pending += 1;
     try {
       const route = await link.refresh();
-      if (!route) return this.#handOver(order, plan.layout.afterInput, args);
+      if (!route) {
+        this.#report(this.#obstacle ?? link.flaw);
+        return this.#handOver(order, plan.layout.afterInput, args);
+      }
       const { onRequest } = plan.layout;
       return await (onRequest ? this.#show(order, route, parameters, body, onRequest, args) : this.#send(order, route, parameters, body, order.headers));
     } finally {
@@ -203,18 +206,21 @@ class Driver {
     }
   }
 
-  /** A faulty hook must not make a write look failed. @template T @param {() => T} hook */
+  /** A faulty hook must not make a write look failed, or end the process. @template T @param {() => T} hook */
   #guarded(hook) {
+    const complain = (/** @type {unknown} */ error) => this.#warnOnce('FASTPATH_TRACE_FAILED', `The trace hook has thrown ${error}`);
     try {
-      return hook();
+      const result = hook();
+      if (result instanceof Promise) result.catch(complain);
+      return result;
     } catch (error) {
-      return this.#warnOnce('FASTPATH_TRACE_FAILED', `The trace hook has thrown ${error}`);
+      return complain(error);
     }
   }
 
-  #report() {
-    if (!this.#obstacle) return;
-    const message = `This DynamoDB client is not accelerated: ${this.#obstacle}`;
+  #report(reason = this.#obstacle) {
+    if (!reason) return;
+    const message = `This DynamoDB client is not accelerated: ${reason}`;
     const isTolerated = !this.#link.obstacle && this.#hooks.isTolerated;
     if (this.#settings.required && !isTolerated) throw new NotAcceleratedError(message);
     this.#warnOnce('FASTPATH_NOT_ACCELERATED', message);

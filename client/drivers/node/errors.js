@@ -1,6 +1,8 @@
 // The driver's own errors, and those of the network in the form that the SDK gives them.
 'use strict';
 
+const EPROTO = { darwin: -100, win32: -4046 }[String(globalThis.process?.platform)] ?? -71;
+
 class NotAcceleratedError extends Error {
   name = 'NotAcceleratedError';
 }
@@ -21,6 +23,12 @@ const reset = (message) => Object.assign(new Error(message), { code: 'ECONNRESET
 /** @param {string} what */
 const malformed = (what) => Object.assign(new Error(`Parse Error: the answer has ${what}`), { code: 'HPE_INVALID_ANSWER' });
 
+/** The SDK writes during the handshake, so it gets OpenSSL's errors as those of a write. @param {Error} error */
+function errorOfHandshake(error) {
+  if (!('library' in error)) return error;
+  return Object.assign(new Error(`write EPROTO ${error.message}`), { errno: EPROTO, code: 'EPROTO', syscall: 'write' });
+}
+
 /** Copies a socket's error, since each call adds its own `$metadata`. @param {NodeJS.ErrnoException} error @returns {Error} */
 function errorOfCall(error) {
   const copy = error instanceof AggregateError ? new AggregateError(error.errors, error.message) : new Error(error.message);
@@ -28,4 +36,4 @@ function errorOfCall(error) {
   return Object.assign(copy, error, renamed && { name: 'TimeoutError' });
 }
 
-module.exports = { NotAcceleratedError, TooLate, TooManyCallsError, errorOfCall, malformed, reset, timedOut };
+module.exports = { NotAcceleratedError, TooLate, TooManyCallsError, errorOfCall, errorOfHandshake, malformed, reset, timedOut };

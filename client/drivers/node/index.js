@@ -44,7 +44,7 @@ function accelerate(client, options) {
   if (!isReal(client)) {
     if (!hasMetMock) warn(`This DynamoDB client is not accelerated: ${MOCK}`, 'FASTPATH_NOT_ACCELERATED');
     hasMetMock = true;
-  } else if (!returned.has(client)) {
+  } else if (!returned.has(client) || !drivers.has(client.middlewareStack)) {
     if (options || !drivers.has(client.middlewareStack)) addDriver(client, settings);
     returned.add(client);
   } else if (options) {
@@ -53,11 +53,17 @@ function accelerate(client, options) {
   return client;
 }
 
+/** @param {api.Client} client */
+function reasonWithoutDriver(client) {
+  if (returned.has(client)) return 'its middlewareStack was replaced after accelerate()';
+  return isReal(client) ? 'accelerate() was not called with this client' : MOCK;
+}
+
 /** @type {typeof api.status} */
 async function status(client) {
   return drivers.get(client?.middlewareStack)?.status() ?? {
     accelerated: false,
-    reason: isReal(client) ? 'accelerate() was not called with this client' : MOCK,
+    reason: reasonWithoutDriver(client),
     bundles: false,
     calls: { accelerated: 0, bundled: 0, cached: 0, sdk: 0 },
     pending: 0,

@@ -14,6 +14,7 @@ const { isWrapped } = require('./stack');
  * @typedef {object} Network A time of 0 means no limit.
  * @property {Handle} [relay] If it is set, the driver has no sockets of its own.
  * @property {boolean} mocked A mock would not recognise its call within a bundle, and might pass that on to the real server.
+ * @property {() => boolean} agentChanged Whether the driver's own sockets would now miss a hook in the agent.
  * @property {boolean} secure
  * @property {TcpNetConnectOpts} socketOptions They include those of TLS.
  * @property {{session?: Buffer}} [resumption] The last session of TLS, unless the agent keeps none.
@@ -31,10 +32,12 @@ const KNOWN_SETTINGS = new Set([
   'socketAcquisitionWarningTimeout', 'socketTimeout', 'throwOnRequestTimeout',
 ]);
 
+const AGENT_METHODS = ['addRequest', 'createConnection', 'createSocket'];
 const MAX_RELAYS = 50; // For an agent that does not tell its limit. The SDK's default is the same.
 
 const httpFunctions = () => [
   http.request, https.request, net.Socket.prototype.connect, http.ClientRequest, Reflect.get(http.Agent.prototype, 'addRequest'),
+  Reflect.get(http.Agent.prototype, 'createConnection'), Reflect.get(https.Agent.prototype, 'createConnection'),
 ];
 
 /** Of jest, vitest, node:test or sinon. @param {Json} method */
@@ -42,9 +45,9 @@ const isSpy = (method) => Boolean(method.mock || method.isSinonProxy);
 
 /** Monitors wrap the outer functions of HTTP. Mocks, such as nock and Mock Service Worker, replace the inner ones. */
 function hooksOfHttp() {
-  const [request, secureRequest, connect, ClientRequest, addRequest] = httpFunctions();
+  const [request, secureRequest, connect, ClientRequest, addRequest, ...creators] = httpFunctions();
   const mocked = isWrapped(ClientRequest, /defaultPort/) || isWrapped(addRequest, /maxTotalSockets/) || [request, secureRequest].some(isSpy);
-  const watched = isWrapped(connect, /lookupAndConnect/) ||
+  const watched = isWrapped(connect, /lookupAndConnect/) || creators.some((each) => each && isWrapped(each, /normalizeArgs|tls\.connect/)) ||
     [request, secureRequest].some((each) => isWrapped(each, /ClientRequest(?:\(url, options, cb\)|, args\)|\(\.\.\.args\))/));
   return { mocked, watched };
 }
@@ -73,10 +76,13 @@ function socketsOf(handler) {
   return sockets;
 }
 
+/** @param {Json} agent */
+const hasOwnMethods = (agent) => AGENT_METHODS.some((name) => Object.hasOwn(agent, name));
+
 /** It is false, for example, for a proxy's agent. @param {Json} agent @param {boolean} secure */
 function connectsPlainly(agent, secure) {
-  const changed = ['addRequest', 'createConnection', 'createSocket'].some((name) => Object.hasOwn(agent, name));
-  return !changed && Object.getPrototypeOf(agent) === (secure ? https : http).Agent.prototype && !agent.options.proxyEnv && !agent.options.socketPath;
+  const isStock = !hasOwnMethods(agent) && Object.getPrototypeOf(agent) === (secure ? https : http).Agent.prototype;
+  return isStock && !agent.options.proxyEnv && !agent.options.socketPath;
 }
 
 /** @param {Json} handler @param {any} sample The rehearsed request. @returns {Handle} */
@@ -102,16 +108,20 @@ function timeoutsOf(settings) {
 
 /** @param {Json} handler @param {Endpoint} endpoint @param {Json} sample The rehearsed request. @returns {Promise<Network>} */
 async function networkOf(handler, { secure, hostname, port }, sample) {
-  const settings = await handler.configProvider;
-  const agent = secure ? settings.httpsAgent : settings.httpAgent ?? await settings.httpAgentProvider();
+  const { configProvider } = handler;
+  const settings = await configProvider;
+  if (configProvider === handler.configProvider) handler.config ??= settings; // As its first request does, for `httpHandlerConfigs`.
+  const agent = secure ? settings.httpsAgent : settings.httpAgent ??= await settings.httpAgentProvider();
   const { mocked, watched } = hooksOfHttp();
   const isKnown = Object.keys(settings).every((name) => settings[name] === undefined || KNOWN_SETTINGS.has(name));
   const servername = net.isIP(hostname) ? '' : hostname;
   const timeouts = timeoutsOf(settings);
   const name = new Name([timeouts.connectMs, timeouts.silenceMs, timeouts.requestMs]);
+  const relays = mocked || watched || !isKnown || !connectsPlainly(agent, secure);
   return {
-    relay: mocked || watched || !isKnown || !connectsPlainly(agent, secure) ? relayOf(handler, sample) : undefined,
+    relay: relays ? relayOf(handler, sample) : undefined,
     mocked,
+    agentChanged: () => !relays && hasOwnMethods(agent),
     secure,
     name,
     socketOptions: { host: hostname, port, servername, lookup: name.lookup, keepAliveInitialDelay: agent.keepAliveMsecs, ...agent.options },

@@ -46,8 +46,8 @@ const EMPTY_METHOD = /^\w+\(\)\s*\{\s*\}$/;
 const isKnown = ({ name = '' }) => KNOWN.has(name);
 /** @param {Entry} entry */
 const titleOf = ({ name }) => (name ? `middleware "${name}"` : 'middleware without a name');
-/** @param {unknown} error */
-const reasonOf = (error) => (error instanceof TypeError ? `its SDK has changed (${error.message})` : /** @type {Error} */ (error).message);
+/** Errors of Node.js have a code, and come from the program's settings. @param {any} error @returns {string} */
+const reasonOf = (error) => (error instanceof TypeError && !('code' in error) ? `its SDK has changed (${error.message})` : error.message);
 /** @param {Json | undefined} logger */
 const logs = (logger) => [logger?.info, logger?.error].some((method) => method && !EMPTY_METHOD.test(String(method)));
 

@@ -2,7 +2,7 @@
 'use strict';
 
 const { lack } = require('../runtime');
-const { Signer } = require('../wire/signer');
+const { Signer, flawOf } = require('../wire/signer');
 const { Transport } = require('../wire/transport');
 const { checkHandler, httpFunctions, networkOf } = require('./handler');
 const { reasonOf } = require('./hooks');
@@ -24,7 +24,8 @@ const { isWrapped } = require('./stack');
 /** @param {Json} config @param {Hooks} hooks @returns {unknown[]} */
 const partsOf = (config, hooks) => [
   hooks.stockNames, config.region, config.signer, config.endpointProvider, config.requestHandler, config.requestHandler?.handle,
-  config.requestHandler?.configProvider, ...httpFunctions(),
+  config.requestHandler?.configProvider, config.httpAuthSchemes?.[0]?.signer?.sign, config.protocol?.serializeRequest,
+  config.protocol?.deserializeResponse, ...httpFunctions(),
 ];
 
 /** Throws the reason if the client has code that the driver would leave out. @param {Json} config */
@@ -32,12 +33,17 @@ function checkConfig(config) {
   checkHandler(config.requestHandler);
   if (isWrapped(config.endpointProvider, /endpointParams[^]*logger:/)) throw new Error('it has its own endpointProvider');
   if (isWrapped(config.signer, /signerConstructor/) || config.signerConstructor) throw new Error('it has its own signer');
+  for (const name of ['serializeRequest', 'deserializeResponse']) {
+    if (Object.hasOwn(Object(config.protocol), name)) throw new Error(`its protocol's ${name} was replaced`);
+  }
   if (config.isClientEndpointDiscoveryEnabled) throw new Error('it sets endpointDiscoveryEnabled');
 }
 
 class Link {
   /** Why the client is not accelerated. Once set, it stays. @type {string | undefined} */
   obstacle;
+  /** Why the latest credentials are left to the SDK. @type {string | undefined} */
+  flaw;
   /** @type {Route | undefined} */
   route;
   inLambda = Boolean(globalThis.process?.env?.AWS_LAMBDA_FUNCTION_NAME);
@@ -72,6 +78,7 @@ class Link {
   /** @param {Hooks} hooks */
   isCurrent(hooks) {
     const known = this.#parts;
+    if (this.route?.transport.network.agentChanged()) return false;
     return !known || partsOf(this.#client.config, hooks).every((part, index) => part === known[index]);
   }
 
@@ -92,7 +99,7 @@ class Link {
   }
 
   /**
-   * Returns the route with the current credentials, or nothing if there is an obstacle. Calls that start together share the work.
+   * Returns the route with the current credentials, or nothing if there is an obstacle or a flaw. Calls that start together share the work.
    * It rejects with the SDK's error if the credentials, the region or the endpoint cannot be loaded.
    */
   refresh() {
@@ -132,6 +139,8 @@ class Link {
     const { config } = this.#client;
     const key = await config.credentials();
     const given = await config.endpoint?.();
+    this.flaw = this.route?.signer.has(key) ? undefined : flawOf(key);
+    if (this.flaw) return undefined;
     if (!this.route) {
       await config.region(); // Its error belongs to the call, and may pass.
       // The provider of credentials may have failed during the rehearsal.

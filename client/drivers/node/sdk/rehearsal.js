@@ -47,6 +47,7 @@ function endpointOf(request, key) {
   const headers = Object.fromEntries(Object.entries(request.headers).map(([name, value]) => [name.toLowerCase(), value]));
   const unknown = Object.keys(headers).find((name) => !KNOWN_HEADERS.has(name));
   if (unknown) throw new Error(`its requests have the header ${unknown}`);
+  if (!headers.host) throw new Error('its requests have no header host');
   if (headers['content-type'] !== 'application/x-amz-json-1.0' || !headers['x-amz-target']?.startsWith('DynamoDB_20120810.')) {
     throw new Error("its protocol is not DynamoDB's JSON");
   }

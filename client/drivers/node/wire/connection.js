@@ -2,7 +2,7 @@
 'use strict';
 
 const { nowMs } = require('../clock');
-const { reset, timedOut } = require('../errors');
+const { errorOfHandshake, reset, timedOut } = require('../errors');
 const { net, tls } = require('../runtime');
 const { Parser } = require('./parser');
 
@@ -49,7 +49,7 @@ class Connection {
       this.#write();
     });
     socket.on('data', (bytes) => this.#read(bytes)); // A mock's socket may ignore `onread`.
-    socket.on('error', (error) => this.close(error));
+    socket.on('error', (error) => this.close(this.#connected ? error : errorOfHandshake(error)));
     socket.on('end', () => (this.#current?.parser.endsWithClose ? this.#finish() : this.close()));
     socket.on('close', () => {
       sockets.delete(socket);

@@ -12,6 +12,12 @@ const hash = Reflect.get(crypto, 'hash') ?? ((algorithm, text) => crypto.createH
 /** @param {string | Buffer} secret @param {string} text */
 const hmac = (secret, text) => crypto.createHmac('sha256', secret).update(text);
 
+/** Tells why the driver cannot sign with these credentials, if so. @param {Key} key */
+function flawOf({ accessKeyId, secretAccessKey, sessionToken }) {
+  const fits = accessKeyId && typeof secretAccessKey === 'string' && !/[^!-~]/.test(accessKeyId + (sessionToken ?? ''));
+  return fits ? undefined : 'its credentials are incomplete, or have characters that do not fit a header';
+}
+
 class Signer {
   #key;
   #second = NaN;
@@ -23,10 +29,9 @@ class Signer {
 
   /** @param {Key} key @param {Endpoint} endpoint */
   constructor({ accessKeyId, secretAccessKey, sessionToken }, endpoint) {
-    if (!accessKeyId || typeof secretAccessKey !== 'string' || /[^!-~]/.test(accessKeyId + (sessionToken ?? ''))) {
-      throw new Error('its credentials are incomplete, or have characters that do not fit a header');
-    }
     this.#key = { accessKeyId, secretAccessKey, sessionToken };
+    const flaw = flawOf(this.#key);
+    if (flaw) throw new Error(flaw);
     this.accessKeyId = accessKeyId;
     this.endpoint = endpoint;
   }
@@ -68,4 +73,4 @@ class Signer {
   }
 }
 
-module.exports = { Signer };
+module.exports = { Signer, flawOf };

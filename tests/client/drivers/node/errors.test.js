@@ -217,6 +217,11 @@ it("TLS has the agent's authority and certificate, checks the server's name, and
   }
 });
 
+it("TLS to a server without it gives the SDK's error", async (test) => {
+  const endpoint = (await gateway(test)).config.endpoint.replace('http', 'https');
+  assert.equal((await alike({ endpoint }, undefined, { wording: false })).error.code, 'EPROTO');
+});
+
 it("a proxy's page of HTML fails no call of a bundle, also if the SDK cannot read it", async (test) => {
   const fake = await gateway(test);
   const db = fast(fake.config);

@@ -9,7 +9,7 @@ const { it } = require('node:test');
 const { DynamoDB, GetItemCommand } = require('@aws-sdk/client-dynamodb');
 const { DeleteCommand, DynamoDBDocument, GetCommand, NumberValue } = require('@aws-sdk/lib-dynamodb');
 const { NotAcceleratedError, accelerate, bust, status } = require('fastpath-driver');
-const { counts, echo, fast, gateway, get, outcome, refusal, slow, times } = require('./support');
+const { counts, echo, eventually, fast, gateway, get, outcome, refusal, slow, times } = require('./support');
 
 const noting = (note) => (next) => (args) => {
   note();
@@ -240,6 +240,8 @@ for (const [reason, change] of [
   [/endpointProvider/, (db, note, test) => wrap(test, db.config, 'endpointProvider', note)],
   [/own signer/, (db, note, test) => wrap(test, db.config, 'signer', note)],
   [/requestHandler/, (db, note, test) => wrap(test, db.config.requestHandler, 'handle', note)],
+  ...(slow().config.protocol ? ['serializeRequest', 'deserializeResponse'] : []) // Older SDKs have no such object.
+    .map((name) => [new RegExp(name), (db, note, test) => wrap(test, db.config.protocol, name, note)]),
 ]) {
   for (const late of [false, true]) {
     it(`${reason.source}: a hook from ${late ? 'after' : 'before'} accelerate() runs`, async (test) => {
@@ -263,6 +265,11 @@ for (const [reason, make] of [
   [/signs requests/, (config) => signing(config, async (request) => request)],
   [/header x-own/, (config) => signing(config, async (request) => Object.assign(request.headers, { 'x-own': '1' }) && request)],
   [/own signer/, (config) => slow({ ...config, signer: { sign: async (...args) => (await slow(config).config.signer()).sign(...args) } })],
+  [/no header host/, (config) => {
+    const db = slow(config);
+    db.middlewareStack.remove('hostHeaderMiddleware');
+    return db;
+  }],
   [/SDK has changed/, (config) => {
     const db = slow(config);
     delete db.config.endpointDiscoveryCommandCtor;
@@ -277,6 +284,53 @@ for (const [reason, make] of [
     await assertFallsBack(accelerate(db), reason, warnings);
   });
 }
+
+for (const [name, place] of Object.entries({
+  "the signer's sign": (db) => [db.config.httpAuthSchemes[0].signer, 'sign'],
+  "the agent's addRequest": (db) => [db.config.requestHandler.httpHandlerConfigs().httpAgent, 'addRequest'],
+  'createConnection of all agents': () => [http.Agent.prototype, 'createConnection'],
+})) {
+  it(`a later mock of ${name} runs`, async (test) => {
+    const fake = await gateway(test);
+    warningsOf(test);
+    const db = accelerate(slow({ ...fake.config, requestHandler: { httpAgent: new http.Agent() } }));
+    await db.get(get('a'));
+    wrap(test, ...place(db), () => assert.fail('mocked'));
+    await assert.rejects(db.delete(get('a')), /mocked/);
+    assert.equal(fake.calls.length, 1);
+  });
+}
+
+it("unfit credentials give the SDK's error, and only while they last", async (test) => {
+  const [fake, good] = [await gateway(test), { accessKeyId: 'a', secretAccessKey: 'a' }];
+  const [expected, db, warnings] = [slow(fake.config), accelerate(slow(fake.config)), warningsOf(test)];
+  for (const key of [{}, good, {}, { ...good, sessionToken: 'a\nb' }, good]) {
+    for (const { config } of [expected, db]) config.credentials = async () => key;
+    assert.deepEqual(await outcome(db.get(get('a'))), await outcome(expected.get(get('a'))));
+    assert.match((await status(db)).reason ?? 'none', key === good ? /none/ : /^its credentials/);
+  }
+  assert.deepEqual([(await counts(db)).accelerated, warnings().length], [2, 1]);
+});
+
+it("the reason does not blame the SDK's version for an error of Node.js", async (test) => {
+  const sign = async () => new URL('nonsense');
+  assert.equal((await status(accelerate(signing((await gateway(test)).config, sign)))).reason, 'Invalid URL');
+});
+
+it('status tells of a replaced stack, and accelerate() takes the new one', async (test) => {
+  const db = fast((await gateway(test)).config);
+  db.middlewareStack = db.middlewareStack.clone();
+  assert.match((await status(db)).reason, /middlewareStack was replaced/);
+  await accelerate(db, { required: true }).get(get('a'));
+  assert.equal((await counts(db)).accelerated, 1);
+});
+
+it("bust() empties every cache if it gets no table's name", async (test) => {
+  const db = fast((await gateway(test)).config, CACHED);
+  await db.get(get('a'));
+  bust(db, get('a'));
+  assert.equal((await db.get(get('a'))).$metadata.attempts, 1);
+});
 
 it('an SDK whose commands have new middleware falls back', async (test) => {
   const [db, warnings] = [accelerate(slow((await gateway(test)).config)), warningsOf(test)];
@@ -411,6 +465,13 @@ it('a faulty trace hook fails no call, and adds no header', async (test) => {
   const [fake, warnings] = [await gateway(test), warningsOf(test)];
   await fast(fake.config, { trace: (call) => Object.assign(call, { traceparent: 'a\r\nstray:1' }) && assert.fail }).delete(get('a'));
   assert.deepEqual([warnings().length, fake.calls[0].headers.stray], [1, undefined]);
+});
+
+it('a trace hook that rejects does not end the process', async (test) => {
+  const [fake, warnings] = [await gateway(test), warningsOf(test)];
+  const reject = () => Promise.reject(new Error('the exporter is down'));
+  for (const trace of [reject, () => reject]) await fast(fake.config, { trace }).delete(get('a'));
+  await eventually(() => warnings().length === 2);
 });
 
 it("a Lambda's trace id reaches the server", async (test) => {
