@@ -1,7 +1,7 @@
 """A call of a client that has hooks. botocore makes it, with all its events and wrappers, and the driver lies beneath them.
 
-The driver stands in for botocore's rules of endpoints, serializer, user agent, signer, sender and parser. Each leaves a result that
-botocore's next layer accepts. So the SDK can take a request over at any layer, and no hook runs twice.
+The driver stands in for botocore's transformer, rules of endpoints, serializer, user agent, signer, sender and parser. Each leaves
+a result that botocore's next layer accepts. So the SDK can take a request over at any layer, and no hook runs twice.
 """
 
 import functools
@@ -15,10 +15,11 @@ from . import _clock
 from ._bundles import Bundler
 from ._cache import Caches, describe_hit, written_by
 from ._calls import Codec, note_outcome, note_payment, send_again, send_first, to_body
-from ._hooks import READS, Hook, is_the_sdks
-from ._sdk import Json, Sdk, checksum_error, features_in_use, raw_headers
+from ._hooks import READS, Hook, Survey, is_the_sdks
+from ._sdk import Json, Preparer, Sdk, checksum_error, features_in_use, raw_headers
 from ._seams import LAYERS
 from ._signing import JSON, TARGET, Credentials, fit_in_headers
+from ._transforming import Transformer
 from ._transport import Answer, Outcome, Request
 from ._types import Call
 
@@ -34,8 +35,10 @@ _INVOCATION = re.compile(r"[!-~]{1,64}")
 class Beneath:
     """What the calls of a client share while its hooks stay as they are. Thread-safe."""
 
-    def __init__(self, client: Any, sdk: Sdk, hooks: list[Hook]) -> None:
+    def __init__(self, client: Any, sdk: Sdk, survey: Survey) -> None:
         self.client, self.sdk, self.codec = client, sdk, Codec(sdk)
+        hooks = survey.hooks
+        self.transformer = Transformer(survey.converters()[1]) if survey.transformer else None
         self.keeps_rules = any(hook.event in ("*", "before-endpoint-resolution") for hook in hooks)
         self.keeps_parser = any(hook.event in ("*", "before-parse") or hook == Hook("parse") for hook in hooks)
         self.user_agents: dict[frozenset[str], str] = {}
@@ -89,6 +92,12 @@ class HookedCall:
             if not self._call.accelerated and self._call.operation not in READS:
                 self._caches.evict(self._caches.everything)
 
+    def transform(self, transform: Layer, *arguments: Any) -> None:
+        if self._beneath.transformer:
+            self._beneath.transformer.transform(*arguments)
+        else:
+            transform(*arguments)
+
     def resolve_endpoint(self, rules: Layer, *arguments: Any, **named: Any) -> object:
         """The client has its own endpoint, so the rules give the same for all valid parameters."""
         beneath = self._beneath
@@ -141,6 +150,8 @@ class HookedCall:
         for name, value in self._bundler.transport.signer.headers(signer.credentials, exchange.operation, exchange.body).items():
             request.headers.set_raw(name, value)
             exchange.headers[name.lower()] = value
+        if is_the_sdks(request._request_preparer._prepare_headers):
+            request._request_preparer = Preparer()
         request.context["timestamp"] = exchange.headers["x-amz-date"]
 
     def encode_headers(self, encode: Layer, headers: Any) -> None:

@@ -110,9 +110,9 @@ class Driver:
                 return _Verdict(watch, "other code has changed the client's endpoint", tolerated=True)
             if survey.allows_shortcut:
                 return _Verdict(watch, Shortcut(sdk, Handlers(client, sdk, survey.used), Codec(sdk, *survey.converters())))
-            if insert_seams(client):
+            if insert_seams(client, survey.transformer):
                 return self._judge()
-            return _Verdict(watch, Beneath(client, sdk, survey.hooks), any(hook.name in named for hook in survey.hooks))
+            return _Verdict(watch, Beneath(client, sdk, survey), any(hook.name in named for hook in survey.hooks))
         except Unsupported as error:
             return _Verdict(watch, str(error))
         except UNUSUAL as error:

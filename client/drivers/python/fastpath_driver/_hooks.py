@@ -12,6 +12,7 @@ from typing import Any, NamedTuple
 import botocore.awsrequest  # type: ignore
 import botocore.history  # type: ignore
 import urllib3  # type: ignore
+from boto3.dynamodb.transform import ParameterTransformer  # type: ignore
 from boto3.dynamodb.types import TypeDeserializer, TypeSerializer  # type: ignore
 
 from ._sdk import Json, Sdk, given_endpoint
@@ -57,6 +58,7 @@ _METHODS = ("_make_request", "_emit_api_params", "_convert_to_request_dict", "_r
 _LOWER = ("validate.ParamValidationDecorator.serialize_to_request", "serialize.JSONSerializer.serialize_to_request",
           "signers.RequestSigner.get_auth_instance", "auth.SigV4Auth.add_auth", "awsrequest.AWSRequest.prepare", "endpoint.Endpoint._send",
           "endpoint.Endpoint._needs_retry", "parsers.ResponseParserFactory.create_parser", "parsers.JSONParser.parse",
+          "awsrequest.AWSRequestPreparer._prepare_headers",
           *(f"awsrequest.AWS{scheme}ConnectionPool.{name}" for scheme in ("HTTP", "HTTPS") for name in ("urlopen", "ConnectionCls")))
 # The driver does the work of these itself, so it cannot lie beneath their replacements.
 _NEVER_RUN = {"serialize_to_request", "get_auth_instance", "add_auth", "_send", "send", "urlopen", "ConnectionCls"}
@@ -71,7 +73,7 @@ _watched_lower = operator.attrgetter(*_LOWER)
 _watched = operator.attrgetter("meta.events._emitter._lookup_cache", "_request_signer._credentials", "__class__._make_api_call",
                                "__class__._resolve_endpoint_ruleset", *_METHODS)
 _watched_in_objects = operator.attrgetter(*_METHODS)
-_CONVERTERS = [vars(TypeSerializer), vars(TypeDeserializer)]
+_CONVERTERS = [vars(TypeSerializer), vars(TypeDeserializer), vars(ParameterTransformer)]
 _HISTORY = botocore.history.get_global_history_recorder()
 _SUCCESS = SimpleNamespace(status_code=200, headers={})
 
@@ -159,10 +161,13 @@ class Survey:
         self.hooks = [Hook(path.rpartition(".")[2]) for path, method in methods if not is_the_sdks(method)]
         used, *others = [self._sort_handlers(client, operation) for operation in sorted(OPERATIONS)]
         self.used = used  # The SDK's handlers that the shortcut needs, by name.
+        # Of a resource's client, if it is all the SDK's.
+        self.transformer = used[_CONVERT_OUTPUT].__self__._transformer if self.converters() else None
+        parts = (*self.converters(), self.transformer) if self.transformer else ()
+        if not all(is_the_sdks(getattr(part, name)) for part in parts for name in dir(part) if not name.startswith("__")):
+            self.transformer = None
         self.allows_shortcut = (not self.hooks and not _HISTORY._enabled and all(each == used for each in others)
-                                and used.keys() & _OF_RESOURCES in (set(), _OF_RESOURCES)
-                                and all(is_the_sdks(getattr(converter, name)) for converter in self.converters()
-                                        for name in dir(converter) if not name.startswith("__")))
+                                and used.keys() & _OF_RESOURCES == (_OF_RESOURCES if self.transformer else set()))
 
     def _sort_handlers(self, client: Any, operation: str) -> dict[str, Any]:
         used = {}
@@ -177,7 +182,7 @@ class Survey:
 
     def converters(self) -> tuple[Any, ...]:
         """The serializer and the deserializer of a resource's client."""
-        if _CONVERT_OUTPUT not in self.used:
+        if not self.used.keys() >= {_CONVERT_INPUT, _CONVERT_OUTPUT}:
             return ()
         return self.used[_CONVERT_INPUT].__self__._serializer, self.used[_CONVERT_OUTPUT].__self__._deserializer
 

@@ -5,6 +5,7 @@ before any call.
 """
 
 import contextlib
+import functools
 import os
 import socket
 import ssl
@@ -28,6 +29,7 @@ Json = dict[str, Any]
 VERSION: str = botocore.__version__
 _TLS_ERRORS = (ssl.SSLError, urllib3.exceptions.SSLError, urllib3.util.ssl_match_hostname.CertificateError)
 NETWORK_ERRORS: tuple[type[Exception], ...] = (OSError, urllib3.exceptions.HTTPError, *_TLS_ERRORS)
+_OF_LENGTH = ("content-length", "transfer-encoding")
 UNSENT_ERRORS = (botocore.exceptions.EndpointConnectionError, botocore.exceptions.ConnectTimeoutError)
 
 
@@ -73,6 +75,23 @@ def raw_headers(prepared: Any) -> Any:
     return zip(map(str, headers._dict), headers._dict.values()) if type(headers) is botocore.awsrequest.HeadersDict else headers.items()
 
 
+@functools.lru_cache(256)
+def _header_key(name: str) -> Any:
+    return botocore.awsrequest._HeaderKey(name)
+
+
+class Preparer(botocore.awsrequest.AWSRequestPreparer):  # type: ignore
+    """Fills the headers of a POST in one step."""
+
+    def _prepare_headers(self, original: Any, prepared_body: Any = None) -> Any:
+        pairs = [(_header_key(name), value) for name, value in original.headers.raw_items()]
+        if original.method != "POST" or type(prepared_body) is not bytes or any(key._lower in _OF_LENGTH for key, _ in pairs):
+            return super()._prepare_headers(original, prepared_body)
+        headers = object.__new__(botocore.awsrequest.HeadersDict)
+        headers._dict = dict([*pairs, (_header_key("Content-Length"), str(len(prepared_body)))])
+        return headers
+
+
 def checksum_error(headers: dict[str, str], body: bytes) -> Exception | None:
     expected, actual = headers.get("x-amz-crc32", ""), zlib.crc32(body)
     if not expected.isdecimal() or expected == str(actual):
@@ -98,6 +117,8 @@ class Sdk:
         utc_now()
         features_in_use()
         raw_headers(self.response(200, {}, b""))
+        if Preparer()._prepare_headers(botocore.awsrequest.AWSRequest("POST"), b"a") != {"Content-Length": "1"}:
+            raise TypeError("headers are prepared differently")
         self._name = Name()
         connection = self._new_connection()
         if not connection._dns_host or not callable(connection._new_conn):

@@ -40,7 +40,7 @@ class Seam:
         return getattr(layers, self._layer)(method, *arguments, **named)
 
 
-def insert_seams(client: Any) -> bool:
+def insert_seams(client: Any, transformer: Any) -> bool:
     """Returns whether one was missing. A method that other code has put into a part stays there."""
     endpoint = client._endpoint
     parsers = endpoint._response_parser_factory
@@ -55,6 +55,8 @@ def insert_seams(client: Any) -> bool:
              Seam(client, endpoint, "_needs_retry", "needs_retry", 5)]
     if "_user_agent_creator" in vars(client):  # The oldest SDKs have a fixed text.
         seams.append(Seam(client, client._user_agent_creator, "to_string", "user_agent", 0))
+    if transformer:
+        seams.append(Seam(client, transformer, "transform", "transform", 4))
     inserted = [seam for seam in seams if vars(seam.owner).setdefault(seam.name, seam) is seam]
     endpoint._response_parser_factory = parsers
     return bool(inserted)

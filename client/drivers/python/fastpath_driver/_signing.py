@@ -26,10 +26,9 @@ class _Prepared(NamedTuple):
 
     second: datetime
     credentials: Credentials
-    key: bytes
+    mac: hmac.HMAC  # It has the key, and the start of the string to sign.
     headers: str  # The signed ones between Content-Type and X-Amz-Target, in canonical form.
     names: str
-    preamble: str  # Of the string to sign.
     authorization: str  # Up to the signature.
     head: str  # Of the request, up to the signature.
     added: dict[str, str]  # The other headers that the SDK's signer adds.
@@ -58,8 +57,9 @@ class Signer:
             prepared = self._prepared = self._prepare(second, credentials)
         canonical = (f"POST\n/\n\ncontent-type:{content_type}\n{prepared.headers}x-amz-target:{TARGET}{operation}\n\n"
                      f"{prepared.names}\n{sha256(body).hexdigest()}")
-        # Unlike hmac.digest, this keeps the interpreter's lock.
-        return prepared, hmac.new(prepared.key, (prepared.preamble + sha256(canonical.encode()).hexdigest()).encode(), sha256).hexdigest()
+        mac = prepared.mac.copy()  # Unlike hmac.digest, this keeps the interpreter's lock.
+        mac.update(sha256(canonical.encode()).hexdigest().encode())
+        return prepared, mac.hexdigest()
 
     def _prepare(self, second: datetime, credentials: Credentials) -> _Prepared:
         stamp = second.strftime("%Y%m%dT%H%M%SZ")
@@ -74,5 +74,5 @@ class Signer:
         lines, names = [f"{name}:{value}" for name, value in signed.items()], ";".join(["content-type", *signed, "x-amz-target"])
         authorization = f"AWS4-HMAC-SHA256 Credential={credentials.access_key}/{scope}, SignedHeaders={names}, Signature="
         head = ["POST / HTTP/1.1", *lines, "accept-encoding:identity", f"authorization:{authorization}"]
-        return _Prepared(second, credentials, key, "\n".join([*lines, ""]), names, f"AWS4-HMAC-SHA256\n{stamp}\n{scope}\n",
-                         authorization, "\r\n".join(head), added)
+        mac = hmac.new(key, f"AWS4-HMAC-SHA256\n{stamp}\n{scope}\n".encode(), sha256)
+        return _Prepared(second, credentials, mac, "\n".join([*lines, ""]), names, authorization, "\r\n".join(head), added)

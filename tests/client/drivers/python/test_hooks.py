@@ -1,6 +1,7 @@
 """Every hook runs once, a mock is never bypassed, and the program can ask whether it is accelerated."""
 
 import asyncio
+import collections
 import contextlib
 import functools
 import os
@@ -70,7 +71,8 @@ class Hooks(DriverTest):
                  (client, "_resolve_endpoint_ruleset"), (endpoint, "make_request"), (endpoint, "prepare_request"),
                  (endpoint, "create_request"), (endpoint, "_get_response"), (botocore.signers.RequestSigner, "sign"),
                  (botocore.parsers.ResponseParser, "parse"), (endpoint, "_needs_retry"), (db._endpoint, "_needs_retry"),
-                 (botocore.awsrequest.AWSRequest, "prepare"), (db, "_emit_api_params"), (db, "_resolve_endpoint_ruleset"),
+                 (botocore.awsrequest.AWSRequest, "prepare"), (botocore.awsrequest.AWSRequestPreparer, "_prepare_headers"),
+                 (db, "_emit_api_params"), (db, "_resolve_endpoint_ruleset"),
                  (db._endpoint, "_get_response"), (db._request_signer, "sign")]
         below = [(db._endpoint.http_session, "send"), (endpoint, "_send"), (db._endpoint, "_send"), (botocore.auth.SigV4Auth, "add_auth"),
                  (botocore.serialize.JSONSerializer, "serialize_to_request"), (db._serializer, "serialize_to_request"),
@@ -314,6 +316,27 @@ class Hooks(DriverTest):
         with mock.patch.multiple(history, _enabled=True, _handlers=[handler := mock.Mock()]):
             table.get_item(Key={})
         self.assertEqual((handler.emit.call_count, status(table).calls), (4, Calls(accelerated=2)))
+
+    def test_a_changed_transformer_runs(self):
+        for db in (fast(self.server, "resource").meta.client, hooked(fast(self.server, "resource").meta.client, "after-call", mock.Mock())):
+            for name in ("transform", "_transform_map"):
+                with mock.patch(f"boto3.dynamodb.transform.ParameterTransformer.{name}", side_effect=ZeroDivisionError):
+                    self.assertRaises(ZeroDivisionError, get, db)
+
+    def test_hooks_see_the_values_that_a_resource_has_converted(self):
+        def run(db):
+            seen = []
+            hooked(db, "before-parameter-build", lambda params, **_: seen.append(params))
+            hooked(db, "after-call", lambda parsed, **_: seen.append(parsed))
+            put = {"Put": {"TableName": "things", "Item": collections.OrderedDict(p="a", n=[1])}}
+            return seen, [outcome(db.transact_write_items, TransactItems=items, ClientRequestToken="a")
+                          for items in ([put, None], (put,), collections.deque([put]), [{"Put": {"Item": 1}, "Other": put}])], [
+                outcome(db.batch_get_item, RequestItems={"things": {"Keys": [{"p": "a"}]}}),
+                outcome(db.query, TableName="things", KeyConditionExpression=Key("p").eq("a"), FilterExpression=Attr("n").eq(1))]
+
+        item = {"a": {"S": ""}, "b": {"L": [{"S": "b"}, {"N": "1"}]}}
+        self.server.script(answer({"Responses": {"things": [item]}, "UnprocessedKeys": {"things": {"Keys": [item]}}}))
+        self.assertEqual(run(fast(self.server, "resource").meta.client), run(sdk(self.server, "resource").meta.client))
 
     def test_a_client_for_asyncio_is_left_to_its_sdk(self):
         db = sdk(self.server)
