@@ -303,9 +303,10 @@ for (const [name, place] of Object.entries({
 
 it("unfit credentials give the SDK's error, and only while they last", async (test) => {
   const [fake, good] = [await gateway(test), { accessKeyId: 'a', secretAccessKey: 'a' }];
-  const [expected, db, warnings] = [slow(fake.config), accelerate(slow(fake.config)), warningsOf(test)];
-  for (const key of [{}, good, {}, { ...good, sessionToken: 'a\nb' }, good]) {
-    for (const { config } of [expected, db]) config.credentials = async () => key;
+  let key;
+  const config = { ...fake.config, credentials: async () => ({ ...key, expiration: new Date(Date.now() + 60_000) }) };
+  const [expected, db, warnings] = [slow(config), accelerate(slow(config)), warningsOf(test)];
+  for (key of [{}, good, {}, { ...good, sessionToken: 'a\nb' }, good]) {
     assert.deepEqual(await outcome(db.get(get('a'))), await outcome(expected.get(get('a'))));
     assert.match((await status(db)).reason ?? 'none', key === good ? /none/ : /^its credentials/);
   }
