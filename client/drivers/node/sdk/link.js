@@ -25,7 +25,7 @@ const { isWrapped } = require('./stack');
 const partsOf = (config, hooks) => [
   hooks.stockNames, config.region, config.signer, config.endpointProvider, config.requestHandler, config.requestHandler?.handle,
   config.requestHandler?.configProvider, config.httpAuthSchemes?.[0]?.signer?.sign, config.protocol?.serializeRequest,
-  config.protocol?.deserializeResponse, ...httpFunctions(),
+  ...httpFunctions(),
 ];
 
 /** Throws the reason if the client has code that the driver would leave out. @param {Json} config */
@@ -33,9 +33,8 @@ function checkConfig(config) {
   checkHandler(config.requestHandler);
   if (isWrapped(config.endpointProvider, /endpointParams[^]*logger:/)) throw new Error('it has its own endpointProvider');
   if (isWrapped(config.signer, /signerConstructor/) || config.signerConstructor) throw new Error('it has its own signer');
-  for (const name of ['serializeRequest', 'deserializeResponse']) {
-    if (Object.hasOwn(Object(config.protocol), name)) throw new Error(`its protocol's ${name} was replaced`);
-  }
+  // Datadog wraps deserializeResponse, so that is no obstacle.
+  if (Object.hasOwn(Object(config.protocol), 'serializeRequest')) throw new Error("its protocol's serializeRequest was replaced");
   if (config.isClientEndpointDiscoveryEnabled) throw new Error('it sets endpointDiscoveryEnabled');
 }
 

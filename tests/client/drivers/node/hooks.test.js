@@ -240,8 +240,8 @@ for (const [reason, change] of [
   [/endpointProvider/, (db, note, test) => wrap(test, db.config, 'endpointProvider', note)],
   [/own signer/, (db, note, test) => wrap(test, db.config, 'signer', note)],
   [/requestHandler/, (db, note, test) => wrap(test, db.config.requestHandler, 'handle', note)],
-  ...(slow().config.protocol ? ['serializeRequest', 'deserializeResponse'] : []) // Older SDKs have no such object.
-    .map((name) => [new RegExp(name), (db, note, test) => wrap(test, db.config.protocol, name, note)]),
+  // Older SDKs have no object for the protocol.
+  ...(slow().config.protocol ? [[/serializeRequest/, (db, note, test) => wrap(test, db.config.protocol, 'serializeRequest', note)]] : []),
 ]) {
   for (const late of [false, true]) {
     it(`${reason.source}: a hook from ${late ? 'after' : 'before'} accelerate() runs`, async (test) => {
