@@ -128,6 +128,15 @@ class Console(WithNodes):
         subprocess.run(["node", PACKAGES / "regions.test.js"], check=True, env={
             **os.environ, "CHROMIUM": shutil.which("chromium"), "CONSOLE": east.url("http"), "WEST": str(west.nodes[0].process.pid)})
 
+    @npm.needs_chromium
+    def test_the_page_behind_a_proxy(self):
+        install()
+        shutil.copy(HERE / "proxy.test.js", PACKAGES)
+        key = self.admin_key()
+        node = self.start("1", "--groups=1", "--admin-key-file", key, "--require-keys")
+        subprocess.run(["node", PACKAGES / "proxy.test.js"], check=True, env={
+            **os.environ, "FASTPATH_KEY_FILE": key, "CHROMIUM": shutil.which("chromium"), "CONSOLE": node.address("http")})
+
     def test_a_node_without_keys_takes_only_the_calls_of_the_page_and_only_from_this_machine(self):
         node = self.start("1", "--insecure-no-auth", "--groups=1")
         self.assertFalse(json.loads(node.ask("/console/settings")[1])["needsKey"])

@@ -8,9 +8,16 @@ const DAY_MS = 86400000;
 const PATIENCE_MS = 15000;
 const BODY_LIMIT_BYTES = 4 << 20; // As in node/io/http.cc.
 const BAD_KEY = /UnrecognizedClient|InvalidSignature|IncompleteSignature|ExpiredToken|MissingAuthentication/;
+const PROXY_WANTS_PASSWORD = "A proxy refused the call (status 401). The page's signature takes the header Authorization, so the " +
+  "proxy must not ask for a password there.";
 
 // Tells the tabs of several clusters apart.
 export const PLACE = location.host + location.pathname.replace(/\/$/, "");
+
+// A proxy may serve several clusters and other programs below one origin, and they all share the tab's storage.
+const KEPT_PREFIX = `fastpath ${location.pathname} `;
+export const recall = (name) => JSON.parse(sessionStorage.getItem(KEPT_PREFIX + name));
+export const keep = (name, value) => sessionStorage.setItem(KEPT_PREFIX + name, JSON.stringify(value));
 
 let settings = { needsKey: true };
 let clockAheadMs = 0;
@@ -28,18 +35,18 @@ export class Refusal extends Error {
 export const nowMs = () => Date.now() - clockAheadMs; // By the node's clock.
 const stamp = (laterMs = 0) => new Date(nowMs() + laterMs).toISOString().replace(/[-:]|\.\d+/g, "");
 
-export const session = () => JSON.parse(sessionStorage.getItem("session"));
+export const session = () => recall("session");
 export const mustSignIn = () => settings.needsKey && !session();
 
 export function signOut() {
-  sessionStorage.clear();
+  for (const name of Object.keys(sessionStorage)) if (name.startsWith(KEPT_PREFIX)) sessionStorage.removeItem(name);
   settings.needsKey = true; // A cluster can require keys although this node is configured without them.
 }
 
 export function signIn(id, secret, token) {
   const days = [0, DAY_MS].map((laterMs) => stamp(laterMs).slice(0, 8));
   const keys = Object.fromEntries(days.map((day) => [day, [day, ...SCOPE].reduce(hmac, `AWS4${secret}`)]));
-  sessionStorage.setItem("session", JSON.stringify({ id, token, keys }));
+  keep("session", { id, token, keys });
 }
 
 function signedHeaders(headers, body) {
@@ -66,7 +73,8 @@ async function ask(name, options) {
   const answer = await response.json().catch(() => null);
   if (response.ok && answer) return answer;
   const unsure = response.ok || response.status >= 500 && !(response.status === 503 && answer?.__type);
-  const message = answer?.message ?? answer?.Message ?? `The answer was incomplete (status ${response.status}).`;
+  const message = answer?.message ?? answer?.Message ??
+    (response.status === 401 ? PROXY_WANTS_PASSWORD : `The answer was incomplete (status ${response.status}).`);
   throw new Refusal(answer?.__type ?? "", message, unsure);
 }
 

@@ -14,6 +14,8 @@ import { forgetChanges } from "./undo.js";
 
 const REFRESH_MS = 2000;
 const NOTICE_MS = 6000;
+const KEY_REFUSED = "This access key was not accepted. It is wrong, has expired or was revoked. Behind a proxy, check also that the " +
+  "node gets the header Host unchanged.";
 const DATA_PAGES = new Map(Object.entries({ tables, items, settings, pair, partiql, backups }));
 const view = byId("view");
 const form = byId("sign-in");
@@ -51,7 +53,7 @@ function beginVisit() {
   const current = () => number === visits;
   const fail = (error) => {
     if (!current()) return;
-    if (error.badKey) leave("This access key was not accepted. It is wrong, has expired or was revoked.");
+    if (error.badKey) leave(KEY_REFUSED);
     else complain(error.message);
   };
   const attempt = (work) => {

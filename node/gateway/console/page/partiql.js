@@ -1,5 +1,5 @@
 // Runs one statement of PartiQL. The statement is never in the page's address, so no link can run one.
-import { call } from "./api.js";
+import { call, keep, recall } from "./api.js";
 import { ask, oneAtATime, openDialog, problemBox } from "./dialog.js";
 import { button, card, el, empty, listen, quiet } from "./dom.js";
 import { row } from "./fields.js";
@@ -51,7 +51,7 @@ async function written(visit, request) {
 
 export async function partiql({ table }, visit) {
   const draft = `statement ${table ?? ""}`;
-  const kept = JSON.parse(sessionStorage.getItem(draft));
+  const kept = recall(draft);
   const statement = el("textarea", {
     ariaLabel: "Statement", rows: 5, required: true, spellcheck: false, placeholder: 'SELECT * FROM "orders" WHERE customer = ?',
     value: kept?.statement ?? (table ? `SELECT * FROM "${table.replaceAll('"', '""')}"` : ""),
@@ -78,7 +78,7 @@ export async function partiql({ table }, visit) {
     });
   });
   const input = () => {
-    sessionStorage.setItem(draft, JSON.stringify({ statement: statement.value, parameters: parameters.value }));
+    keep(draft, { statement: statement.value, parameters: parameters.value });
     note.textContent = noteOfParameters(parameters.value);
   };
   note.textContent = noteOfParameters(parameters.value);

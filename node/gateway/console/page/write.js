@@ -1,6 +1,6 @@
 // Sends a change so that its repetition counts once. A change whose result is unknown keeps its invocation id, also
 // over a reload, and the cluster answers the same id with the first result.
-import { Refusal, bodyOf, call, send } from "./api.js";
+import { Refusal, bodyOf, call, keep, recall, send } from "./api.js";
 import { hex, sha256 } from "./sha256.js";
 
 const REPEAT_MS = 45000; // The cluster keeps an id for 70 s, and a try may take 15 s.
@@ -11,13 +11,13 @@ const UNKNOWN = "The change may or may not have been made. You can send it again
 const TOO_LATE = "This change was sent before, and its result is unknown. It is too late to repeat it safely, so nothing " +
   "was sent. Check the data first: the next try counts as a new change.";
 
-const unsureWrites = () => new Map(JSON.parse(sessionStorage.getItem("unsure")));
+const unsureWrites = () => new Map(recall("unsure"));
 
 function remember(digest, sent) {
   const writes = unsureWrites();
   if (sent) writes.set(digest, sent);
   else writes.delete(digest);
-  sessionStorage.setItem("unsure", JSON.stringify([...writes].slice(-UNSURE_LIMIT)));
+  keep("unsure", [...writes].slice(-UNSURE_LIMIT));
 }
 
 // A check for `write`: the table was not deleted and made again since the page read it.
