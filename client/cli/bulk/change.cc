@@ -26,6 +26,8 @@
 namespace fastpath::client::cli {
 namespace {
 
+constexpr size_t kUnversionedDeletions = 8;  // So many run at once.
+
 // The top-level attributes that the condition tests or the update changes.
 std::set<std::string> DecisiveAttributes(const Conjuncts& where,
                                          const std::optional<Update>& update) {
@@ -90,19 +92,70 @@ class BulkChange {
     if (batch.empty()) return;
     if (!save_.empty()) Check(file_.AddItems(batch));
     if (stop_) return;
-    const auto results =
-        RunGuarded(batch.size(), [&](size_t i, Guard guard) { return Write(batch[i], guard); });
+    const auto write = [&](size_t i, Guard guard) { return Write(batch[i], guard); };
+    const auto by_version = [&](size_t i) { return write(i, Guard::kVersion); };
+    auto results = update_ ? RunGuarded(batch.size(), write)
+                           : RunDespiteBudget<WriteAnswer>(batch.size(), by_version);
+    std::vector<Result<WriteAnswer>> answers;
+    std::vector<SavedChange*> answered, in_older_groups;
+    for (size_t i = 0; i < batch.size(); ++i) {
+      batch[i].state = SavedChange::State::kNotWritten;
+      const bool older =
+          !update_ && results[i].refused() && results[i].code() == api::UNIMPLEMENTED;
+      (older ? in_older_groups : answered).push_back(&batch[i]);
+      if (!older) answers.push_back(std::move(results[i]));
+    }
+    NoteAll(answers, answered);
+    DeleteByAttributes(in_older_groups);
+    if (!save_.empty()) Check(file_.AddOutcome(batch));
+    progress_.Show(written_, written_ + spared_);
+  }
+
+  void NoteAll(const std::vector<Result<WriteAnswer>>& results,
+               const std::vector<SavedChange*>& changes) {
+    if (results.empty()) return;
     // A table that refuses every write, such as one with protected attributes, is reported once.
     const bool all_invalid = std::ranges::all_of(results, [](const auto& result) {
       return result.refused() && result.code() == api::INVALID;
     });
     if (all_invalid && written_ == 0) stop_ = results.front().failure();
-    for (size_t i = 0; i < batch.size(); ++i) {
-      batch[i].state = SavedChange::State::kNotWritten;
-      if (!all_invalid || !stop_) Note(results[i], batch[i]);
+    if (all_invalid && stop_) return;
+    for (size_t i = 0; i < changes.size(); ++i) Note(results[i], *changes[i]);
+  }
+
+  // No condition sees a new attribute, and only this process can put its item back. So that a kill
+  // rarely meets that case, a few items at a time are deleted right after another read.
+  void DeleteByAttributes(const std::vector<SavedChange*>& changes) {
+    for (size_t first = 0; first < changes.size() && !stop_; first += kUnversionedDeletions) {
+      const auto read = RunDespiteBudget<GetAnswer>(
+          std::min(kUnversionedDeletions, changes.size() - first), [&](size_t i) {
+            return context_.client().Get(KeyOfBulkItem(table_, changes[first + i]->before));
+          });
+      std::vector<SavedChange*> due;
+      for (size_t i = 0; i < read.size(); ++i) {
+        SavedChange* const change = changes[first + i];
+        if (!read[i].ok()) {
+          stop_ = read[i].failure();
+        } else if (!read[i]->item || read[i]->version != change->version) {
+          Spare(change->before, read[i]->item ? "it has changed" : "it is gone");
+        } else {
+          due.push_back(change);
+        }
+      }
+      if (stop_ || due.empty()) continue;
+      WarnOfOlderGroups();
+      const auto write = [&](size_t i) { return Write(*due[i], Guard::kAttributes); };
+      NoteAll(RunDespiteBudget<WriteAnswer>(due.size(), write), due);
     }
-    if (!save_.empty()) Check(file_.AddOutcome(batch));
-    progress_.Show(written_, written_ + spared_);
+  }
+
+  void WarnOfOlderGroups() {
+    if (std::exchange(warned_of_older_groups_, true)) return;
+    progress_.Clear();
+    PrintWarning(
+        "before command version 28, a deletion can miss a new attribute, and must then put its "
+        "item "
+        "back. Do not kill this command; one Ctrl-C is safe");
   }
 
   // The matches that still have the version that was counted.
@@ -211,6 +264,7 @@ class BulkChange {
   uint64_t written_ = 0;
   uint64_t spared_ = 0;
   uint64_t unknown_ = 0;
+  bool warned_of_older_groups_ = false;
 };
 
 // `status <> "test"` holds for every item, and so does a mistyped name.

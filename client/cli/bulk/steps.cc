@@ -26,7 +26,8 @@ void CatchBulkInterrupts() {
     sigaction(number, nullptr, &before);
     if (before.sa_handler != SIG_IGN) sigaction(number, &action, nullptr);  // As after nohup.
   }
-  signal(SIGXFSZ, SIG_IGN);  // A file at its limit is a failed write, as on a full disk.
+  signal(SIGPIPE, action.sa_handler);  // As after `2>&1 | head`. Each further line raises it again.
+  signal(SIGXFSZ, SIG_IGN);            // A file at its limit is a failed write, as on a full disk.
 }
 
 bool BulkInterrupted() { return bulk_interrupted; }
