@@ -26,6 +26,7 @@ and objects. --typed reads and writes DynamoDB's JSON ({"S":"x"}, {"N":"1"}, {"B
 
 --profile NAME chooses a cluster. It reads ~/.config/fastpath/NAME, which has lines like
 FASTPATH_ENDPOINTS=db1:7400, FASTPATH_TLS_CA=ca.crt and FASTPATH_KEY_FILE=reader.key.
+The variable FASTPATH_PROFILE does the same, but is refused while FASTPATH_ENDPOINTS is set.
 
 Exit codes:
   0  ok

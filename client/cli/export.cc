@@ -291,6 +291,9 @@ void AddExport(CLI::App& app, Context& context, Exit& exit) {
           ->option_text("FOLDER")
           ->needs("--at");
   command->get_option("--at")->needs(archive);
+  command->footer(
+      "For an exact copy, add --typed: plain JSON shows sets as lists, and bytes as strings.\n"
+      "CSV has no types, so export prints the --types that an import of the file needs.");
   command->callback([&, arguments] {
     exit = arguments->archive.at.empty() ? kOk : ChooseExportedPast(context, *arguments);
     if (exit == kOk) exit = Export(context, *arguments);

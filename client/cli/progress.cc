@@ -37,7 +37,7 @@ void Progress::Show(uint64_t items, uint64_t done) {
     int full = static_cast<int>(share * kBarWidth);
     line += " [" + std::string(static_cast<size_t>(full), '#') +
             std::string(static_cast<size_t>(kBarWidth - full), '.') + "]";
-    line += absl::StrFormat(" %3.0f%%", share * 100);
+    line += absl::StrFormat(" %3.0f%%", std::floor(share * 100));
   }
   line += "  " + Thousands(items) + " items";
   const auto new_items = static_cast<double>(items - std::min(items, items_before_));

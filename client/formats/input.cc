@@ -99,12 +99,13 @@ void Input::ReadPiece() {
       return;
     }
     ended_ = got == 0;
-    bytes_ += size;
     packed_ = std::string_view(piece_.data(), size);
     if (first && Gunzip::Is(packed_)) gunzip_ = std::make_unique<Gunzip>();
     if (first) status_ = CheckText(packed_);
   }
+  const size_t packed_bytes = packed_.size();
   if (status_.ok()) status_ = Unpack();
+  bytes_ += packed_bytes - packed_.size();  // A compressed piece takes several calls.
   if (!status_.ok()) ended_ = true;
 }
 

@@ -450,8 +450,9 @@ void AddClusterCommands(CLI::App& app, Context& context, Exit& exit) {
   cluster->require_subcommand(1);
   cluster->fallthrough();
   auto strict = std::make_shared<bool>(false);
-  CLI::App* status =
-      cluster->add_subcommand("status", "Nodes, groups, each node's share and load, moves, splits");
+  CLI::App* status = cluster->add_subcommand(
+      "status",
+      "Nodes, groups, load, moves, splits; troubles, such as a stuck mapping of the pair");
   status->add_flag("--strict", *strict,
                    "Exit code 1 if there is a warning: the cluster is less safe than it should be");
   status->callback([&, strict] { exit = Status(context, *strict); });

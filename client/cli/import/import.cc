@@ -56,6 +56,13 @@ bool IsJson(formats::Input& input, const std::string& path) {
   return false;
 }
 
+// Estimates the part of the file that holds the records so far. The input has read ahead of them.
+uint64_t FileBytesOfRecords(const formats::Input& input, uint64_t text_bytes) {
+  const auto text = static_cast<double>(text_bytes);
+  const double share = text / std::max(1.0, text + static_cast<double>(input.rest().size()));
+  return static_cast<uint64_t>(share * static_cast<double>(input.bytes_read()));
+}
+
 class Import {
  public:
   Import(Context& context, const ImportArguments& arguments,
@@ -162,16 +169,18 @@ class Import {
     const std::unique_ptr<formats::Reader> reader = ReaderOf(file, **input);
     TotalsWatch totals(table_);
     uint64_t records = 0;
+    uint64_t text_bytes = 0;
     while (!importer_.stopping()) {
       std::optional<formats::Record> record = reader->Next();
       if (absl::IsUnavailable((*input)->status()))
         return importer_.FailToRead((*input)->line(), (*input)->status());
       if (!record) break;
-      if (records == 0) TellAbout(*reader);
+      if (records++ == 0) TellAbout(*reader);
       totals.See(*record);
       if (record->item.ok()) WarnOfItem(record->line, *record->item);
+      text_bytes += record->bytes;
       importer_.Import(*std::move(record));
-      if (++records % 64 == 0) importer_.ShowProgress(bytes_ + (*input)->bytes_read());
+      importer_.ShowProgress(bytes_ + FileBytesOfRecords(**input, text_bytes));
     }
     bytes_ += (*input)->bytes_read();
     // A row of totals often lacks the key, and then it has ended the import.
@@ -239,6 +248,7 @@ Files may be compressed by gzip, have a byte order mark, or be in UTF-16.
 
 Columns in which all cells are numbers, or true and false, are read as such, unless
 --types says otherwise. Cells with leading zeros are texts. The types are printed.
+Maps and lists stay texts, unless their column is named: --types address:JSON.
 A column "User ID" is taken for the key user_id, if no other column can be meant.
 A last row that only totals the others is read like any row, with a warning.)help";
 

@@ -31,13 +31,15 @@ bool IsOfType(const Value& value, api::KeyType type) {
 }
 
 // A budget slows an import down, but does not end it.
-template <class Done>
-void PutDespiteBudget(Client& client, const std::string& table, Item item, Done done) {
+template <class Throttled, class Done>
+void PutDespiteBudget(Client& client, const std::string& table, Item item, Throttled throttled,
+                      Done done) {
   Operation<WriteAnswer> put = client.Put(table, item);
-  std::move(put).Then([&client, table, item = std::move(item),
+  std::move(put).Then([&client, table, item = std::move(item), throttled,
                        done = std::move(done)](Result<WriteAnswer> result) mutable {
     if (!result.refused() || !result.failure().throttled) return done(std::move(result));
-    PutDespiteBudget(client, table, std::move(item), std::move(done));
+    throttled();
+    PutDespiteBudget(client, table, std::move(item), throttled, std::move(done));
   });
 }
 
@@ -58,6 +60,7 @@ struct Importer::Board {
   uint64_t imported = 0;
   uint64_t expired = 0;  // Items that had expired before they were imported.
   std::deque<Error> errors;
+  bool throttled = false;  // A budget has refused a write until its deadline.
 };
 
 Importer::Importer(Context& context, const Options& options, api::Table table, uint64_t total_bytes)
@@ -77,6 +80,7 @@ void Importer::Import(formats::Record record) {
     return board.in_flight < options_.in_flight && board.in_flight_bytes < kInFlightBytes &&
            !board.keys.contains(key) && board.errors.size() < kErrorLimit;
   })) {
+    DrawProgress();
   }
   if (stopping_) return;
   {
@@ -86,21 +90,26 @@ void Importer::Import(formats::Record record) {
     board_->keys.insert(key);
   }
   const bool expired = HadExpired(item);
-  PutDespiteBudget(context_.client(), table_.name(), *std::move(record.item),
-                   [board = board_, file = file_, line = record.line, key, bytes = record.bytes,
-                    expired](Result<WriteAnswer> result) {
-                     std::lock_guard lock(board->mutex);
-                     --board->in_flight;
-                     board->in_flight_bytes -= bytes;
-                     board->keys.erase(key);
-                     if (result.ok()) {
-                       ++board->imported;
-                       if (expired) ++board->expired;
-                     } else {
-                       board->errors.push_back({file, line, result.failure()});
-                     }
-                     board->changed.notify_one();
-                   });
+  PutDespiteBudget(
+      context_.client(), table_.name(), *std::move(record.item),
+      [board = board_] {
+        std::lock_guard lock(board->mutex);
+        board->throttled = true;
+      },
+      [board = board_, file = file_, line = record.line, key, bytes = record.bytes,
+       expired](Result<WriteAnswer> result) {
+        std::lock_guard lock(board->mutex);
+        --board->in_flight;
+        board->in_flight_bytes -= bytes;
+        board->keys.erase(key);
+        if (result.ok()) {
+          ++board->imported;
+          if (expired) ++board->expired;
+        } else {
+          board->errors.push_back({file, line, result.failure()});
+        }
+        board->changed.notify_one();
+      });
 }
 
 // If two records have the same key, the later one wins. So it is not sent while the first may still
@@ -149,6 +158,7 @@ template <class Ready>
 bool Importer::WaitForOne(Ready ready) {
   std::deque<Board::Error> errors;
   bool again = false;
+  bool throttled = false;
   {
     std::unique_lock lock(board_->mutex);
     again = !ready(*board_);
@@ -156,7 +166,10 @@ bool Importer::WaitForOne(Ready ready) {
       board_->changed.wait_for(lock, std::chrono::milliseconds(100));
     }
     errors.swap(board_->errors);
+    throttled = board_->throttled;
   }
+  if (throttled && !std::exchange(told_of_budget_, true))
+    Remark("a budget throttles the writes, so the import is slow. See `fastpath cluster hot`");
   for (const Board::Error& error : errors) {
     Failed(Where(error.file, error.line),
            absl::StrCat(std::string(OutcomeName(error.failure.outcome)), ": ",
@@ -169,6 +182,18 @@ bool Importer::WaitForOne(Ready ready) {
 uint64_t Importer::Imported() {
   std::lock_guard lock(board_->mutex);
   return board_->imported;
+}
+
+// The writes in flight do not count as done.
+void Importer::DrawProgress() {
+  if (!progress_.visible()) return;
+  std::unique_lock lock(board_->mutex);
+  const uint64_t imported = board_->imported;
+  const auto in_flight = static_cast<double>(board_->in_flight);
+  lock.unlock();
+  const auto ended = static_cast<double>(imported + failed_);
+  const double share = ended / std::max(1.0, ended + in_flight);
+  progress_.Show(imported, static_cast<uint64_t>(share * static_cast<double>(bytes_)));
 }
 
 std::string Importer::Where(const std::string& file, uint64_t line) const {
@@ -209,7 +234,7 @@ void Importer::Remark(const std::string& text) {
 
 Exit Importer::Finish() {
   while (WaitForOne([](const Board& board) { return board.in_flight == 0; })) {
-    progress_.Show(Imported(), bytes_);
+    DrawProgress();
   }
   progress_.Clear();
   PrintSummary();

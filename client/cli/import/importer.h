@@ -37,10 +37,10 @@ class Importer {
   void Warn(uint64_t line, const std::string& what);
   // Prints a message unless `quiet` is set.
   void Remark(const std::string& text);
-  // `bytes`: how much of the files has been read.
+  // `bytes`: how much of the files the records so far have taken.
   void ShowProgress(uint64_t bytes) {
     bytes_ = bytes;
-    progress_.Show(Imported(), bytes);
+    DrawProgress();
   }
   // Whether an error has ended the import.
   bool stopping() const { return stopping_; }
@@ -57,6 +57,7 @@ class Importer {
   template <class Ready>
   bool WaitForOne(Ready ready);
   uint64_t Imported();
+  void DrawProgress();
   std::string Where(const std::string& file, uint64_t line) const;
   void Failed(const std::string& where, const std::string& what, Exit exit);
   void PrintSummary();
@@ -71,6 +72,7 @@ class Importer {
   uint64_t failed_ = 0;
   Exit worst_ = kOk;
   bool stopping_ = false;
+  bool told_of_budget_ = false;
 };
 
 }  // namespace fastpath::client::cli
