@@ -129,7 +129,7 @@ Refusal NotYet() {
   return {api::NOT_READY, "the group's command version does not know projected rows yet"};
 }
 
-// The caller can fall back on a condition of attributes, so this does not make it wait.
+// A hold can last for days, so the caller is not made to wait.
 std::optional<Refusal> CheckItemVersion(const Catalog& catalog, const command::Write& write) {
   if (catalog.version() >= kItemVersionVersion || !ConditionOf(write).has_item_version()) {
     return std::nullopt;

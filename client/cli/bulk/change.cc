@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <cstdio>
 #include <iostream>
-#include <set>
 #include <utility>
 #include <vector>
 
@@ -26,32 +25,13 @@
 namespace fastpath::client::cli {
 namespace {
 
-constexpr size_t kUnversionedDeletions = 8;  // So many run at once.
-
-// The top-level attributes that the condition tests or the update changes.
-std::set<std::string> DecisiveAttributes(const Conjuncts& where,
-                                         const std::optional<Update>& update) {
-  std::set<std::string> names;
-  for (const api::Condition& part : where) {
-    for (const std::string_view name : expression::AttributesOf(part)) names.emplace(name);
-  }
-  if (!update) return names;
-  const api::UpdateTree& tree = update->proto();
-  for (const auto& action : tree.set()) names.insert(action.path().steps(0).name());
-  for (const auto& action : tree.add()) names.insert(action.path().steps(0).name());
-  for (const auto& action : tree.delete_()) names.insert(action.path().steps(0).name());
-  for (const api::Path& path : tree.remove()) names.insert(path.steps(0).name());
-  return names;
-}
-
 class BulkChange {
  public:
-  BulkChange(Context& context, const api::Table& table, const Conjuncts& where,
-             const std::optional<Update>& update, const std::string& save, uint64_t count)
+  BulkChange(Context& context, const api::Table& table, const std::optional<Update>& update,
+             const std::string& save, uint64_t count)
       : context_(context),
         table_(table),
         update_(update),
-        decisive_(DecisiveAttributes(where, update)),
         save_(save),
         count_(count),
         progress_(update ? "updating" : "deleting", count, context.json) {}
@@ -92,70 +72,19 @@ class BulkChange {
     if (batch.empty()) return;
     if (!save_.empty()) Check(file_.AddItems(batch));
     if (stop_) return;
-    const auto write = [&](size_t i, Guard guard) { return Write(batch[i], guard); };
-    const auto by_version = [&](size_t i) { return write(i, Guard::kVersion); };
-    auto results = update_ ? RunGuarded(batch.size(), write)
-                           : RunDespiteBudget<WriteAnswer>(batch.size(), by_version);
-    std::vector<Result<WriteAnswer>> answers;
-    std::vector<SavedChange*> answered, in_older_groups;
-    for (size_t i = 0; i < batch.size(); ++i) {
-      batch[i].state = SavedChange::State::kNotWritten;
-      const bool older =
-          !update_ && results[i].refused() && results[i].code() == api::UNIMPLEMENTED;
-      (older ? in_older_groups : answered).push_back(&batch[i]);
-      if (!older) answers.push_back(std::move(results[i]));
-    }
-    NoteAll(answers, answered);
-    DeleteByAttributes(in_older_groups);
-    if (!save_.empty()) Check(file_.AddOutcome(batch));
-    progress_.Show(written_, written_ + spared_);
-  }
-
-  void NoteAll(const std::vector<Result<WriteAnswer>>& results,
-               const std::vector<SavedChange*>& changes) {
-    if (results.empty()) return;
+    const auto results =
+        RunDespiteBudget<WriteAnswer>(batch.size(), [&](size_t i) { return Write(batch[i]); });
     // A table that refuses every write, such as one with protected attributes, is reported once.
     const bool all_invalid = std::ranges::all_of(results, [](const auto& result) {
       return result.refused() && result.code() == api::INVALID;
     });
     if (all_invalid && written_ == 0) stop_ = results.front().failure();
-    if (all_invalid && stop_) return;
-    for (size_t i = 0; i < changes.size(); ++i) Note(results[i], *changes[i]);
-  }
-
-  // No condition sees a new attribute, and only this process can put its item back. So that a kill
-  // rarely meets that case, a few items at a time are deleted right after another read.
-  void DeleteByAttributes(const std::vector<SavedChange*>& changes) {
-    for (size_t first = 0; first < changes.size() && !stop_; first += kUnversionedDeletions) {
-      const auto read = RunDespiteBudget<GetAnswer>(
-          std::min(kUnversionedDeletions, changes.size() - first), [&](size_t i) {
-            return context_.client().Get(KeyOfBulkItem(table_, changes[first + i]->before));
-          });
-      std::vector<SavedChange*> due;
-      for (size_t i = 0; i < read.size(); ++i) {
-        SavedChange* const change = changes[first + i];
-        if (!read[i].ok()) {
-          stop_ = read[i].failure();
-        } else if (!read[i]->item || read[i]->version != change->version) {
-          Spare(change->before, read[i]->item ? "it has changed" : "it is gone");
-        } else {
-          due.push_back(change);
-        }
-      }
-      if (stop_ || due.empty()) continue;
-      WarnOfOlderGroups();
-      const auto write = [&](size_t i) { return Write(*due[i], Guard::kAttributes); };
-      NoteAll(RunDespiteBudget<WriteAnswer>(due.size(), write), due);
+    for (size_t i = 0; i < batch.size(); ++i) {
+      batch[i].state = SavedChange::State::kNotWritten;
+      if (!all_invalid || !stop_) Note(results[i], batch[i]);
     }
-  }
-
-  void WarnOfOlderGroups() {
-    if (std::exchange(warned_of_older_groups_, true)) return;
-    progress_.Clear();
-    PrintWarning(
-        "before command version 28, a deletion can miss a new attribute, and must then put its "
-        "item "
-        "back. Do not kill this command; one Ctrl-C is safe");
+    if (!save_.empty()) Check(file_.AddOutcome(batch));
+    progress_.Show(written_, written_ + spared_);
   }
 
   // The matches that still have the version that was counted.
@@ -181,18 +110,14 @@ class BulkChange {
     return batch;
   }
 
-  Operation<WriteAnswer> Write(const SavedChange& change, Guard guard) {
+  Operation<WriteAnswer> Write(const SavedChange& change) {
     const Key key = KeyOfBulkItem(table_, change.before);
-    const Condition unchanged = guard == Guard::kVersion
-                                    ? StillHasVersion(change.version)
-                                    : StillIs(table_, change.before, decisive_);
+    const Condition unchanged = StillHasVersion(change.version);
     if (update_) return context_.client().Update(key, *update_, unchanged);
-    return context_.client().Delete(key, DeleteOptions(unchanged).ReturnOld());
+    return context_.client().Delete(key, unchanged);
   }
 
   void Note(const Result<WriteAnswer>& result, SavedChange& change) {
-    if (result.ok() && result->item && *result->item != change.before)
-      return PutBack(*result->item, change);
     if (result.ok()) {
       change.state = SavedChange::State::kWritten;
       change.new_version = result->version;
@@ -201,30 +126,17 @@ class BulkChange {
       Spare(change.before, WhyRefused(result.failure()));
     } else if (result.unknown()) {
       change.state = SavedChange::State::kUnknown;
-      NoteUnknown(change.before, result.failure(), "it may be written");
+      progress_.Clear();
+      ListSpared(context_, table_, change.before, "unknown: it may be written");
+      ++unknown_;
+      stop_ = result.failure();
     } else if (!stop_) {
       stop_ = result.failure();
+      if (stop_->code == api::UNIMPLEMENTED) {
+        stop_->message =
+            "a bulk change needs version 0.5 on all nodes, without a hold: " + stop_->message;
+      }
     }
-  }
-
-  void NoteUnknown(const Item& item, Failure failure, const std::string& what) {
-    progress_.Clear();
-    ListSpared(context_, table_, item, "unknown: " + what);
-    ++unknown_;
-    failure.outcome = Outcome::kUnknown;
-    stop_ = std::move(failure);
-  }
-
-  // The item got an attribute just before its deletion, which Guard::kAttributes cannot see.
-  void PutBack(const Item& item, SavedChange& change) {
-    const Condition absent = AttrNotExists(Path({table_.partition_key().name()}));
-    const Result<WriteAnswer> put = RunDespiteBudget<WriteAnswer>(
-        1, [&](size_t) { return context_.client().Put(table_.name(), item, absent); })[0];
-    if (put.ok()) return Spare(item, "it changed during its deletion, and was put back");
-    change.state = SavedChange::State::kWritten;  // It is deleted, so the undo must not skip it.
-    NoteUnknown(item, put.failure(),
-                "it changed during its deletion, and could not be put back. It was " +
-                    JsonWriter().Item(item, Dialect::kTyped).Take());
   }
 
   Exit Finish() {
@@ -255,7 +167,6 @@ class BulkChange {
   Context& context_;
   const api::Table& table_;
   const std::optional<Update>& update_;
-  const std::set<std::string> decisive_;
   const std::string& save_;
   const uint64_t count_;
   Progress progress_;
@@ -264,7 +175,6 @@ class BulkChange {
   uint64_t written_ = 0;
   uint64_t spared_ = 0;
   uint64_t unknown_ = 0;
-  bool warned_of_older_groups_ = false;
 };
 
 // `status <> "test"` holds for every item, and so does a mistyped name.
@@ -392,8 +302,7 @@ Exit ChangeMatches(Context& context, const std::string& table, const std::string
   }
   if (exit = AskBeforeChange(context, matches, update.has_value(), arguments.yes); exit != kOk)
     return exit;
-  return BulkChange(context, *described, *conjuncts, update, arguments.save, matches.count)
-      .Run(matches.spool);
+  return BulkChange(context, *described, update, arguments.save, matches.count).Run(matches.spool);
 }
 
 }  // namespace fastpath::client::cli

@@ -6,9 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/cli/schema.h"
-#include "partition/expression/rules.h"
 #include "partition/model/changes.h"
-#include "partition/model/codec.h"
 
 namespace fastpath::client::cli {
 namespace {
@@ -52,45 +50,10 @@ Result<std::vector<GetAnswer>> ReadAgain(Client& client, const api::Table& table
   return Failure{Outcome::kRefused, api::INVALID, "the table was deleted and made anew meanwhile"};
 }
 
-std::vector<Result<WriteAnswer>> RunGuarded(
-    size_t count, const std::function<Operation<WriteAnswer>(size_t, Guard)>& make) {
-  auto results =
-      RunDespiteBudget<WriteAnswer>(count, [&](size_t i) { return make(i, Guard::kVersion); });
-  std::vector<size_t> again;
-  for (size_t i = 0; i < count; ++i) {
-    if (results[i].refused() && results[i].code() == api::UNIMPLEMENTED) again.push_back(i);
-  }
-  auto later = RunDespiteBudget<WriteAnswer>(
-      again.size(), [&](size_t i) { return make(again[i], Guard::kAttributes); });
-  for (size_t i = 0; i < again.size(); ++i) results[again[i]] = std::move(later[i]);
-  return results;
-}
-
 Condition StillHasVersion(uint64_t version) {
   api::Condition condition;
   condition.set_item_version(version);
   return Condition(std::move(condition), absl::OkStatus());
-}
-
-Condition StillIs(const api::Table& table, const Item& item,
-                  const std::set<std::string>& decisive) {
-  Condition all = AttrExists(Path({table.partition_key().name()}));
-  int operators = 1;
-  size_t values = 0;
-  const auto add = [&](const std::string& name, const Value* value) {
-    const size_t more = value == nullptr ? 0 : model::CountValues(model::EncodeValue(*value));
-    if (operators + 2 > expression::kOperatorLimit) return;
-    if (values + more > expression::kConstantValueLimit) return;
-    operators += 2;
-    values += more;
-    const Attr attribute(Path({name}));
-    all = std::move(all) && (value == nullptr ? attribute.NotExists() : attribute == *value);
-  };
-  for (const std::string& name : decisive) add(name, item.Find(name));
-  for (const auto& [name, value] : item) {
-    if (!decisive.contains(name) && !expression::IsKeyAttribute(table, name)) add(name, &value);
-  }
-  return all;
 }
 
 bool ConcernsOneItem(const Failure& failure) {

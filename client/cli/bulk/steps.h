@@ -3,7 +3,6 @@
 
 #include <cstddef>
 #include <functional>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -46,18 +45,9 @@ Key KeyOfBulkItem(const api::Table& table, const Item& item);
 Result<std::vector<GetAnswer>> ReadAgain(Client& client, const api::Table& table,
                                          const std::vector<const Item*>& items);
 
-// How a write makes sure that its item is still the one that was read.
-enum class Guard { kVersion, kAttributes };
-
-// Runs `count` writes as RunDespiteBudget does, by Guard::kVersion. Those that a group refuses
-// because its command version is too old run again by Guard::kAttributes.
-std::vector<Result<WriteAnswer>> RunGuarded(
-    size_t count, const std::function<Operation<WriteAnswer>(size_t, Guard)>& make);
-
+// A group before command version 28 refuses it with UNIMPLEMENTED. Attributes are no substitute: no
+// condition on them sees a new one, which a deletion would then destroy.
 Condition StillHasVersion(uint64_t version);
-// Compares the attributes. Those in `decisive` come first, and must stay absent if they are. It
-// leaves out the attributes that exceed a condition's limits, and cannot see other new ones.
-Condition StillIs(const api::Table& table, const Item& item, const std::set<std::string>& decisive);
 
 // Whether a refusal concerns only its item, so that the others can go on.
 bool ConcernsOneItem(const Failure& failure);

@@ -1,7 +1,6 @@
 // `item undo`: takes back a bulk change, for the items that nobody has touched since.
 #include <cstdio>
 #include <memory>
-#include <set>
 #include <utility>
 #include <vector>
 
@@ -32,29 +31,21 @@ std::string WhyNotUndone(const api::Table& table, const SavedChange& change, con
   return HasExpiredIn(table, change.before) ? "it has expired" : "";
 }
 
-// An update sets back only the attributes that the change altered, so it cannot lose a new one.
 Operation<WriteAnswer> UndoOne(Client& client, const api::Table& table, const SavedChange& change,
-                               const GetAnswer& now, Guard guard) {
+                               const GetAnswer& now) {
   if (!now.item) {
     return client.Put(table.name(), change.before,
                       AttrNotExists(Path({table.partition_key().name()})));
   }
   Update back;
-  std::set<std::string> altered;
   for (const auto& [name, value] : change.before) {
     const Value* after = change.after->Find(name);
-    if (after != nullptr && *after == value) continue;
-    back.Set(Path({name}), Literal(value));
-    altered.insert(name);
+    if (after == nullptr || *after != value) back.Set(Path({name}), Literal(value));
   }
   for (const auto& [name, value] : *change.after) {
-    if (change.before.Find(name) != nullptr) continue;
-    back.Remove(Path({name}));
-    altered.insert(name);
+    if (change.before.Find(name) == nullptr) back.Remove(Path({name}));
   }
-  return client.Update(
-      KeyOfBulkItem(table, *now.item), back,
-      guard == Guard::kVersion ? StillHasVersion(now.version) : StillIs(table, *now.item, altered));
+  return client.Update(KeyOfBulkItem(table, *now.item), back, StillHasVersion(now.version));
 }
 
 class BulkUndo {
@@ -104,8 +95,8 @@ class BulkUndo {
         Spare(batch[i], why);
       }
     }
-    const auto results = RunGuarded(due.size(), [&](size_t i, Guard guard) {
-      return UndoOne(context_.client(), table_, batch[due[i]], (*now)[due[i]], guard);
+    const auto results = RunDespiteBudget<WriteAnswer>(due.size(), [&](size_t i) {
+      return UndoOne(context_.client(), table_, batch[due[i]], (*now)[due[i]]);
     });
     for (size_t i = 0; i < due.size(); ++i) Note(results[i], batch[due[i]]);
     progress_.Show(restored_, 0);

@@ -22,19 +22,15 @@ class Traced(Shop):
         self.saved = self.here / "old"
         self.variables["ASAN_OPTIONS"] = self.variables.get("ASAN_OPTIONS", "") + ":detect_leaks=0"  # It cannot work under ptrace.
 
-    def strace(self, fault, path=None):
-        return ["strace", "-o", self.here / "trace", "-P", path or self.saved, "-e", f"inject={fault}"]
+    def strace(self, fault):
+        return ["strace", "-o", self.here / "trace", "-P", self.saved, "-e", f"inject={fault}"]
 
     @contextlib.contextmanager
-    def stopped_before_its_writes(self, change, at_the_warning=False):
-        """It stops when it has saved the batch, or at the warning that follows the last read in an older group."""
-        errors = self.here / "errors"
-        strace = self.strace("write:signal=STOP:when=2", errors) if at_the_warning else self.strace("fdatasync:signal=STOP:when=2")
-        command = [*strace, *self.words(f"item {change} --where 'id < 4' --yes --save old")]
+    def stopped_before_its_writes(self, change):
+        command = [*self.strace("fdatasync:signal=STOP:when=2"), *self.words(f"item {change} --where 'id < 4' --yes --save old")]
         trace = self.here / "trace"
         trace.write_text("")
-        with (errors.open("w") as file,
-              subprocess.Popen(command, env=self.variables, cwd=self.here, stdout=subprocess.PIPE, stderr=file) as running):
+        with subprocess.Popen(command, env=self.variables, cwd=self.here, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as running:
             eventually("it has saved the batch", lambda: "stopped by SIGSTOP" in trace.read_text())
             try:
                 yield running
@@ -113,30 +109,12 @@ class Races(Traced):
 
 
 class OlderGroups(Traced):
-    """Their writes cannot require a version, so they compare attributes."""
-
     settings = Shop.settings + "command_version = 27\n"
-    test_changes_between_the_read_and_the_write = Races.test_changes_between_the_read_and_the_write
 
-    def test_a_deletion_reads_again_and_warns(self):
-        with self.stopped_before_its_writes("delete T"):
-            self.load([{"id": 0, "a": 1}, {"id": 1, "a": 1, "new": 1}])
-        self.assertEqual(self.ids("--where 'id < 4'"), [0, 1])
-        self.assertRegex((self.here / "errors").read_text(), "(?s)^(?!.*was put back).*Do not kill this command")
-
-    def test_a_new_attribute_after_the_last_read_is_put_back(self):
-        with self.stopped_before_its_writes("delete T", at_the_warning=True):
-            self.load([{"id": 1, "a": 1, "new": 1}])
-        self.assertEqual(self.found("item scan T --where 'id < 4'"), [{"id": 1, "a": 1, "new": 1}])
-        self.assertIn("was put back", (self.here / "errors").read_text())
-
-    def test_an_item_that_cannot_be_put_back_is_undone(self):
-        with self.stopped_before_its_writes("delete T", at_the_warning=True) as running:
-            self.load([{"id": 1, "a": 1, "new": "text"}])
-            self.do("table add-index T by_new --partition-key new:N")  # From now on that item is refused.
-        self.assertEqual(running.returncode, 3)
-        self.assertEqual(self.quiet("item undo T old"), "restored 4 items\n")
-        self.assertEqual(self.contents(), self.before)
+    def test_they_cannot_require_a_version_so_nothing_changes(self):
+        for change in CHANGES:
+            self.do(f"item {change} --where TRUE --yes --save old", "needs version 0.5 on all nodes", code=1)
+            self.assertEqual((self.contents(), self.saved.exists()), (self.before, False))
 
 
 if __name__ == "__main__":
