@@ -80,9 +80,7 @@ class Gateways(Case):
         status = json.loads(pair.eventually("the cluster tells its status", lambda: cluster.run("--json", "cluster", "status").stdout))
         address = f"127.0.0.1:{cluster.port + pair.support.PORTS_PER_NODE * node}"
         leader = next(each["id"] for each in status["nodes"] if each["client_address"] == address)
-        for group in status["groups"]:
-            command = ("cluster", "transfer", str(group["group"]), str(leader))
-            pair.eventually("the group has its new leader", lambda: cluster.run(*command).returncode == 0)
+        cluster.hand_all_groups_to(leader, status["groups"])
 
     def test_each_gateway_with_each_relay(self) -> None:
         callers = [drafts.sdk(self.world, node) for node in range(NODES)]

@@ -271,9 +271,7 @@ class Proof(unittest.TestCase):
         status = json.loads(told)
         address = f"127.0.0.1:{self.cluster.port + node.PORTS_PER_NODE * chosen}"
         node_id = next(each["id"] for each in status["nodes"] if each["client_address"] == address)  # In the order of joining.
-        for each in status["groups"]:
-            command = ("cluster", "transfer", str(each["group"]), str(node_id))
-            self.until("the group has its new leader", lambda: self.cluster.run(*command).returncode == 0)
+        self.cluster.hand_all_groups_to(node_id, status["groups"])
         return chosen
 
     def kill_a_node(self) -> None:

@@ -141,6 +141,11 @@ class Fastpath(Cluster):
     def do(self, *arguments):
         self.fastpath(*arguments)
 
+    def hand_all_groups_to(self, node_id, groups):
+        """The balancer may take a group back before the command has seen its new leader, so the outcome does not count."""
+        for group in groups:
+            self.run("--timeout", "3", "cluster", "transfer", str(group["group"]), str(node_id))
+
     def split_all(self, *options):
         """Splits every group. Fails if a program has postponed splits."""
         self.do("--timeout", str(PATIENCE_S), "cluster", "split", "--all", *options)
