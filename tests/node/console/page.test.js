@@ -192,7 +192,7 @@ const steps = {
     }
   },
   async "temporary credentials see only the hot keys of their tables"() {
-    fastpath("import orders -", lines(60, (i) => order(600 + i))); // Only new items reach the index.
+    fastpath("import orders -", lines(FASTPATH_PICTURES ? 2000 : 60, (i) => order(600 + i))); // Only new items reach the index.
     await signIn(fastpath("key temporary --read orders --cluster view"));
     await follow("Hot keys");
     await sees("tr", /^ordersada/);
