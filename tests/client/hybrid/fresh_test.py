@@ -405,8 +405,7 @@ class Outages(fresh_reads.Case):
             self.assert_price(price)
 
     def lead_all_groups_at(self, node: int) -> None:
-        for group in self.world.fastpath._status()["groups"]:
-            self.world.fastpath.run("cluster", "transfer", str(group["group"]), str(node))
+        self.world.fastpath.hand_all_groups_to(node, self.world.fastpath._status()["groups"])
 
     def test_a_deposed_daemon(self) -> None:
         self.begin()
