@@ -81,6 +81,7 @@ class TransactWriteCall : public MultiCall<TransactWriteCall> {
   TransactWriteCall(Core& core, api::TransactWriteRequest request, bool retry_conflicts,
                     Micros timeout, Core::Done done, int earlier_tries)
       : MultiCall(core, timeout),
+        has_session_(request.has_session()),
         retry_conflicts_(retry_conflicts),
         done_(std::move(done)),
         earlier_tries_(earlier_tries) {
@@ -132,11 +133,17 @@ class TransactWriteCall : public MultiCall<TransactWriteCall> {
   // Each attempt is a transaction of its own, with a new sequence: the core's, or the next of the
   // caller's session. So a caller that repeats the whole call uses the same sequences.
   void Send(Micros pause) {
-    if (cancellation_)
-      request_.set_age_us(static_cast<uint64_t>(core_.ports().clock->Monotonic() + pause - began_));
-    Call(request_, Target::Key(), &TransactWriteCall::Answered, pause);
+    sent_ = request_.SerializeAsString();
+    Call(std::move(request_), Target::Key(), &TransactWriteCall::Answered, pause);
+  }
+
+  void SendAgain(Answer cancellation, Micros pause) {
+    if (!request_.ParseFromString(sent_)) return EndCancelled(std::move(cancellation));
+    cancellation_ = std::move(cancellation);
+    request_.set_age_us(static_cast<uint64_t>(core_.ports().clock->Monotonic() + pause - began_));
     api::TransactWriteRequest& next = *request_.mutable_transact_write();
-    if (next.has_session()) next.mutable_session()->set_sequence(next.session().sequence() + 1);
+    if (has_session_) next.mutable_session()->set_sequence(next.session().sequence() + 1);
+    Send(pause);
   }
 
   void Answered(Answer answer) {
@@ -145,8 +152,7 @@ class TransactWriteCall : public MultiCall<TransactWriteCall> {
     if (too_late && cancellation_) return EndCancelled(*std::move(cancellation_));
     if (earlier_tries_ > 0 && CancelledOnlyBy(answer, api::OVERLOADED)) {
       --earlier_tries_;
-      cancellation_ = std::move(answer);
-      return Send(0);
+      return SendAgain(std::move(answer), 0);
     }
     const bool again =
         MustStartAgain(answer) || (retry_conflicts_ && CancelledOnlyBy(answer, api::CONFLICT));
@@ -156,21 +162,22 @@ class TransactWriteCall : public MultiCall<TransactWriteCall> {
     const Micros pause =
         at_once ? 0 : BackoffMicros(*core_.ports().random, Cause::kBusy, conflicts_++);
     if (Overdue(pause)) return EndCancelled(std::move(answer));
-    cancellation_ = std::move(answer);
-    Send(pause);
+    SendAgain(std::move(answer), pause);
   }
 
   // No time is left for another attempt. If the caller gave the session, another core may have
   // executed the next sequence.
   void EndCancelled(Answer answer) {
-    if (request_.transact_write().has_session()) {
+    if (has_session_) {
       answer = Refused(api::DEADLINE, "it was cancelled, and there was no time to try it again");
       answer.outcome = Outcome::kUnknown;
     }
     done_(std::move(answer));
   }
 
-  api::Request request_;  // The next one, without what the core adds.
+  api::Request request_;  // Until it is sent.
+  std::string sent_;      // Without what the core adds. These bytes cost less than a copy.
+  const bool has_session_;
   const bool retry_conflicts_;
   Core::Done done_;
   int earlier_tries_;  // Whose cancellations may still be ahead.

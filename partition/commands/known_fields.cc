@@ -15,9 +15,11 @@ using google::protobuf::FieldDescriptor;
 using google::protobuf::Message;
 using google::protobuf::Reflection;
 
-bool Flat(const Message& message) {
-  return message.GetReflection()->GetUnknownFields(message).empty();
-}
+// Asking a message for its reflection costs more than the check, so each type asks only once.
+constexpr auto Flat = []<class Type>(const Type& message) {
+  static const Reflection* const reflection = Type::GetReflection();
+  return reflection->GetUnknownFields(message).empty();
+};
 
 bool EnumKnown(const Message& message, const Reflection* reflection, const FieldDescriptor* field) {
   if (!field->is_repeated()) {
@@ -139,10 +141,10 @@ bool KnownWrite(const Write& write) {
 }  // namespace
 
 bool FullyKnownTree(const Message& message) {
-  if (!Flat(message)) {
+  const Reflection* reflection = message.GetReflection();
+  if (!reflection->GetUnknownFields(message).empty()) {
     return false;
   }
-  const Reflection* reflection = message.GetReflection();
   std::vector<const FieldDescriptor*> fields;
   reflection->ListFields(message, &fields);
   for (const FieldDescriptor* field : fields) {
@@ -166,16 +168,6 @@ bool KnownWrites(const google::protobuf::RepeatedPtrField<command::Write>& write
   });
 }
 
-bool Known(const command::Transact::Commit& commit) {
-  const api::TransactWriteResult& result = commit.result();
-  return Flat(commit) && Flat(result) && std::ranges::all_of(result.stamps(), Flat) &&
-         std::ranges::all_of(result.capacity(), FullyKnownTree) &&
-         std::ranges::all_of(result.projected(), FullyKnownTree) &&
-         std::ranges::all_of(result.reasons(), [](const api::TransactReason& reason) {
-           return Flat(reason) && api::Code_IsValid(reason.code());
-         });
-}
-
 bool Known(const command::Transact& transact) {
   if (transact.has_resolve()) {
     return Flat(transact) && Flat(transact.resolve());
@@ -183,7 +175,7 @@ bool Known(const command::Transact& transact) {
   if (transact.has_begin()) {
     return Flat(transact) && Flat(transact.begin()) && Flat(transact.begin().session()) &&
            KnownWrites(transact.begin().writes()) &&
-           (!transact.begin().has_commit() || Known(transact.begin().commit()));
+           (!transact.begin().has_commit() || FullyKnown(transact.begin().commit()));
   }
   if (transact.has_prepare()) {
     return Flat(transact) && Flat(transact.prepare()) && Flat(transact.prepare().session()) &&
@@ -241,6 +233,16 @@ bool FullyKnown(const command::Command& command) {
     return Flat(command) && FullyKnown(command.merge());
   }
   return FullyKnownTree(command);
+}
+
+bool FullyKnown(const command::Transact::Commit& commit) {
+  const api::TransactWriteResult& result = commit.result();
+  return Flat(commit) && Flat(result) && std::ranges::all_of(result.stamps(), Flat) &&
+         std::ranges::all_of(result.capacity(), FullyKnownTree) &&
+         std::ranges::all_of(result.projected(), FullyKnownTree) &&
+         std::ranges::all_of(result.reasons(), [](const api::TransactReason& reason) {
+           return Flat(reason) && api::Code_IsValid(reason.code());
+         });
 }
 
 bool FullyKnown(const command::Merge& merge) {

@@ -12,6 +12,7 @@ namespace fastpath::partition {
 
 // Explicit code checks ordinary writes. Only rare expressions and commands need reflection.
 bool FullyKnown(const command::Command& command);
+bool FullyKnown(const command::Transact::Commit& commit);
 bool FullyKnown(const command::Merge& merge);
 bool FullyKnown(const api::WriteRequest& request);
 bool FullyKnown(const api::TransactWriteRequest& request);

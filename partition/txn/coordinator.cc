@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "partition/commands/known_fields.h"
 #include "partition/commands/limits.h"
 #include "partition/txn/reasons.h"
 
@@ -154,7 +155,8 @@ command::Transact::Commit TransactCoordinator::TakeCommit() {
     }
     BoundItems(*result_.mutable_reasons());
     commit.mutable_result()->Swap(&result_);
-    commit.DiscardUnknownFields();  // The other groups may have a newer version.
+    // The other groups may have a newer version.
+    if (!FullyKnown(commit)) commit.DiscardUnknownFields();
   }
   result_.Clear();
   return commit;
