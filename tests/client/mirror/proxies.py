@@ -182,7 +182,7 @@ class Aws(Proxy):
         return True
 
     def bill_scan(self, answer: Json) -> bool:
-        units = read_units(*answer["Items"])
+        units = read_units(*answer.get("Items", []))  # A scan that only counts has none.
         answer["ConsumedCapacity"] = dict(CapacityUnits=units)
         return self.pay("Scan", units)
 
