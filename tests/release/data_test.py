@@ -14,6 +14,9 @@ afterwards. Then every group splits twice, and the answers are still the same.
 A new cluster restores backup.tar.xz, and finds the same state, without stream records and access keys.
 
 Then come the release's scenes (scenes.py), such as transactions that were killed half-way.
+
+Every run opens each release's folders, and restores its backup. Without FASTPATH_LONG, only the first two releases and the
+last one go on to further nodes and splits. A scene then runs for the release that introduced it, and for the last one.
 """
 
 import json
@@ -22,6 +25,7 @@ import signal
 import sys
 
 sys.path.insert(1, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+import effort  # noqa: E402
 from frames import Connection  # noqa: E402
 from node import Node, folder  # noqa: E402
 from recorded import check_answer, clock_at, contains, json_lines, master_key_flags, releases, split_groups, unpack  # noqa: E402
@@ -159,7 +163,9 @@ def check_folders(programs, release):
     for archive in ("stopped.tar.xz", "killed.tar.xz"):
         with folder() as below:
             node, expected = check(programs, release, archive, below)
-            if archive.startswith("killed"):
+            if not effort.LONG and release in releases()[2:-1]:
+                node.end()
+            elif archive.startswith("killed"):
                 check_replacement(programs, node, expected, below)
             else:
                 if not split_groups(release):
@@ -175,7 +181,8 @@ def check_backup_and_scenes(programs, release):
             check_backup(programs, release, below)
         print(f"{release.name}: backup.tar.xz")
     for name in SCENES:
-        if (release / f"{name}.json").exists():
+        having = [each for each in releases() if (each / f"{name}.json").exists()]
+        if release in effort.amount(having[:1] + having[-1:], having):
             check_scene(programs, release, name, sys.argv[2])
             print(f"{release.name}: {name}.tar.xz")
 
