@@ -1,6 +1,8 @@
 """The SQL copy stays exact through faults of the daemon, of Fastpath and of PostgreSQL."""
 
+import concurrent.futures
 import contextlib
+import re
 import shutil
 import signal
 import subprocess
@@ -77,10 +79,8 @@ class Faults(stores.Case):
         daemon.kill()
         node.fastpath("item", "delete", "trimmed", "--key", "deleted")
         self.put("trimmed", bulk(400, 10_000))
-
-        def stored():
-            return int(next(line for line in node.ask("/metrics")[1].splitlines() if line.startswith("fastpath_stream_bytes")).split()[1])
-        eventually("the journal is trimmed", lambda: 0 < stored() < 1_500_000)
+        eventually("the journal has lost records",
+                   lambda: re.search(r"^fastpath_stream_early_trims_total [1-9]", node.ask("/metrics")[1], re.MULTILINE))
         daemon.start()
         self.assert_equal("trimmed", "beside")
         self.assertTrue(daemon.said("sql_copy_begins_again table=trimmed"))
@@ -194,6 +194,7 @@ class Faults(stores.Case):
         bank, daemon = self.begin("failed", ports=[primary.port, standby.port])
         self.server = standby
         bank.go_on(1)  # Reports and waits work on a standby.
+        self.wait_while_the_primary_vacuums(primary, daemon)
         self.server = primary
         standby.stop()
         bank.go_on()
@@ -204,6 +205,17 @@ class Faults(stores.Case):
         bank.go_on()
         bank.check()
         self.assertEqual(daemon.count("sql_copy_begins"), 2, "no table was copied twice")
+
+    def wait_while_the_primary_vacuums(self, primary, daemon):
+        """On the standby, which cannot replay the VACUUM while the waiting call keeps a snapshot."""
+        self.assertIn("would stop the replay", str(self.refusal("BEGIN", "CALL fastpath_sql.wait()")))
+        daemon.kill()
+        with concurrent.futures.ThreadPoolExecutor() as threads:
+            waiting = threads.submit(self.wait)
+            eventually("it waits", lambda: self.sql("SELECT 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep'"))
+            primary.run(f"\\c {self.database}\nCREATE TABLE busy AS SELECT 1 AS n; UPDATE busy SET n = 2; VACUUM busy")
+            daemon.start()
+            waiting.result()
 
     def program(self, name, *arguments):
         where = ["-h", "127.0.0.1", "-p", str(self.server.port), "-U", "pair", "-d", self.database]
