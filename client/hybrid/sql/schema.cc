@@ -70,40 +70,49 @@ BEGIN
 END $$;
 )sql";
 
-// A standby without feedback stops its replay for an old snapshot, and only COMMIT ends that of a
-// CALL. No function tells whether COMMIT is allowed. So two failing ones are compared: the
-// procedure's own, and one in EXECUTE, which fails like one in a caller's transaction.
+// The waiter must not hold up what it waits for.
+// - It looks in a block that it undoes, which releases its locks.
+// - A standby without feedback stops its replay for an old snapshot, and only COMMIT ends that of a
+//   CALL. It commits only as a statement of its own, since a caller would lose its SET LOCAL.
+// - No function tells whether COMMIT is allowed. So two failing ones are compared: the procedure's
+//   own, and one in EXECUTE, which fails like one in a transaction.
 constexpr char kSqlWait[] = R"sql(
 CREATE OR REPLACE PROCEDURE fastpath_sql.wait(timeout interval DEFAULT '30 seconds')
 LANGUAGE plpgsql AS $$
 DECLARE
   began timestamptz := clock_timestamp();
   late record;
-  stalls_replay boolean :=
-    pg_is_in_recovery() AND NOT current_setting('hot_standby_feedback')::boolean;
+  done boolean;
+  commits boolean := false;
+  stack text;
   own_error text;
-  forbidden_error text;
 BEGIN
   IF current_setting('transaction_isolation') NOT LIKE 'read %' THEN
     RAISE invalid_transaction_state USING
       MESSAGE = 'fastpath_sql.wait() needs READ COMMITTED, since this snapshot cannot get newer',
-      HINT = 'Call it before this transaction, within BEGIN ISOLATION LEVEL READ COMMITTED.';
+      HINT = 'Call it before this transaction, with that level as default_transaction_isolation.';
   END IF;
-  IF stalls_replay THEN
+  GET DIAGNOSTICS stack = PG_CONTEXT;
+  IF pg_is_in_recovery() AND strpos(stack, chr(10)) = 0 THEN
     BEGIN COMMIT;
       EXCEPTION WHEN invalid_transaction_termination THEN own_error := SQLERRM; END;
     BEGIN EXECUTE $do$DO 'BEGIN COMMIT; END'$do$;
-      EXCEPTION WHEN invalid_transaction_termination THEN forbidden_error := SQLERRM; END;
-    IF own_error = forbidden_error THEN
-      RAISE active_sql_transaction USING
-        MESSAGE = 'fastpath_sql.wait() in a transaction would stop the replay of this standby',
-        HINT = 'Call it alone, with autocommit, or switch hot_standby_feedback on.';
-    END IF;
+      EXCEPTION WHEN invalid_transaction_termination THEN commits := own_error <> SQLERRM; END;
   END IF;
   LOOP
-    SELECT * INTO late FROM fastpath_sql.status WHERE (current_at >= began) IS NOT TRUE
-      ORDER BY state = 'live', name LIMIT 1;
-    EXIT WHEN NOT FOUND AND EXISTS (SELECT FROM fastpath_sql.status);
+    BEGIN
+      SELECT * INTO late FROM fastpath_sql.status WHERE (current_at >= began) IS NOT TRUE
+        ORDER BY state = 'live', name LIMIT 1;
+      done := NOT FOUND AND EXISTS (SELECT FROM fastpath_sql.status);
+      RAISE SQLSTATE 'FP001';
+    EXCEPTION WHEN SQLSTATE 'FP001' THEN NULL;
+    END;
+    EXIT WHEN done;
+    IF pg_is_in_recovery() AND NOT commits AND current_setting('hot_standby_feedback') = 'off' THEN
+      RAISE active_sql_transaction USING
+        MESSAGE = 'fastpath_sql.wait() in a transaction would stop the replay of this standby',
+        HINT = 'Send the CALL by itself, with autocommit, or switch hot_standby_feedback on.';
+    END IF;
     IF clock_timestamp() - began >= coalesce(timeout, '30 seconds') THEN
       RAISE object_not_in_prerequisite_state USING
         MESSAGE = CASE WHEN late.name IS NULL THEN 'no table of Fastpath has a copy here'
@@ -111,8 +120,8 @@ BEGIN
         DETAIL = coalesce(late.error, 'It is under way, no fastpath-pair runs, or a lock holds it up.'),
         HINT = 'Look at fastpath_sql.status.';
     END IF;
-    PERFORM pg_sleep(CASE WHEN stalls_replay THEN 0.002 ELSE 0.02 END);
-    IF stalls_replay THEN COMMIT; END IF;
+    PERFORM pg_sleep(CASE WHEN commits THEN 0.002 ELSE 0.02 END);
+    IF commits THEN COMMIT; END IF;
   END LOOP;
 END $$;
 )sql";

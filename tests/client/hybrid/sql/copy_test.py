@@ -324,6 +324,8 @@ class OtherFeatures(stores.Case):
         daemon = self.daemon("held")
         self.await_state("held", "failed")
         self.assertIn("All nodes need version 0.5", daemon.run("status").stdout)
+        checked = daemon.run("check")
+        self.assertEqual((checked.returncode, "need command version 28" in checked.stdout), (1, True), checked.stdout)
         node.end()
         node.arguments = node.arguments[:-1]
         node.start()

@@ -207,15 +207,20 @@ class Faults(stores.Case):
         self.assertEqual(daemon.count("sql_copy_begins"), 2, "no table was copied twice")
 
     def wait_while_the_primary_vacuums(self, primary, daemon):
-        """On the standby, which cannot replay the VACUUM while the waiting call keeps a snapshot."""
-        self.assertIn("would stop the replay", str(self.refusal("BEGIN", "CALL fastpath_sql.wait()")))
+        """A snapshot of a waiting call would stop the standby's replay of the first VACUUM, and a lock would stop the second."""
+        for statements in (["BEGIN", "CALL fastpath_sql.wait()"], ["DO 'BEGIN CALL fastpath_sql.wait(); END'"]):
+            self.assertIn("would stop the replay", str(self.refusal(*statements)))
         daemon.kill()
+        where = f"\\c {self.database}\n"
         with concurrent.futures.ThreadPoolExecutor() as threads:
-            waiting = threads.submit(self.wait)
-            eventually("it waits", lambda: self.sql("SELECT 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep'"))
-            primary.run(f"\\c {self.database}\nCREATE TABLE busy AS SELECT 1 AS n; UPDATE busy SET n = 2; VACUUM busy")
+            calls = [threads.submit(self.wait), threads.submit(primary.run, f"{where}CALL fastpath_sql.wait('{pair.PATIENCE_S} s')")]
+            for server in (self.server, primary):
+                eventually("it waits", lambda server=server: server.run("SELECT 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep'"))
+            primary.run(f'{where}CREATE TABLE busy AS SELECT 1 AS n; UPDATE busy SET n = 2; VACUUM busy;'
+                        'VACUUM FULL fastpath_rows."$moment"')
             daemon.start()
-            waiting.result()
+            for call in calls:
+                call.result()
 
     def program(self, name, *arguments):
         where = ["-h", "127.0.0.1", "-p", str(self.server.port), "-U", "pair", "-d", self.database]
