@@ -204,7 +204,7 @@ void AddVerify(CLI::App& app, Exit& exit) {
                   "attributes from the mapping's items that have no row");
   added
       ->add_flag("--remove-unknown", command->remove_unknown,
-                 "Also remove them from items that the mapping never wrote, such as a program's")
+                 "Also remove them from extra items that the mapping never wrote")
       ->needs("--repair");
   added->add_flag("--strict", command->strict,
                   "Also fail while any row is set aside, a draft is held, or a written draft "
