@@ -12,11 +12,11 @@
 #include <string>
 #include <vector>
 
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "client/backup/cipher.h"
 #include "client/backup/encrypted_store.h"
 #include "client/backup/temporary_file.h"
+#include "partition/model/hex.h"
 #include "tests/support/temp_directory.h"
 
 namespace fastpath::client::backup {
@@ -87,14 +87,14 @@ TEST(Cipher, EverySizeAroundAChunkComesBackInPiecesOfAnySize) {
 
 // Another implementation made these files from the grammar in cipher.h.
 TEST(Cipher, TheFormatNeverChanges) {
-  const std::string header = absl::HexStringToBytes("4650435259505401036f6c64c09399e468fcf6b0") +
-                             std::string(32, 's') + absl::HexStringToBytes("0003612f62");
+  const std::string header = model::BytesOfHex("4650435259505401036f6c64c09399e468fcf6b0") +
+                             std::string(32, 's') + model::BytesOfHex("0003612f62");
   std::string plain;
-  EXPECT_EQ(DecryptInto(plain, header + absl::HexStringToBytes(
-                                            "9e0b608dbb29ba9bcaa86b88783e3ff3b2c535840f")),
-            absl::OkStatus());
+  EXPECT_EQ(
+      DecryptInto(plain, header + model::BytesOfHex("9e0b608dbb29ba9bcaa86b88783e3ff3b2c535840f")),
+      absl::OkStatus());
   EXPECT_EQ(plain, "money");
-  const std::string end = absl::HexStringToBytes(
+  const std::string end = model::BytesOfHex(
       "a348bab3112baab602e967d86d9ade9bd3a3259cb6ef1be63fe7da3f47f01d001490f258c6");
   plain.clear();
   ASSERT_EQ(DecryptInto(plain, header + std::string(kCipherChunkBytes, '\0') + end),

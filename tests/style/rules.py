@@ -207,8 +207,9 @@ BANNED = [
     ("NDEBUG: broken invariants must stop a release too", re.compile(r"\bNDEBUG\b"),
      _LOGIC + ("storage", "node/io", "client", "client/primitives", "client/streams", "client/formats", "client/cli",
                "client/internal/io")),
+    ("deprecated in Debian 13: use BytesOfHex of partition/model/hex.h", re.compile(r"\bHexStringToBytes\b"), tuple(ROOMS)),
 ]
 
 # main.cc connects the logic with clocks and threads. The pacer and the reclaimer run on threads that
-# the simulation does not have.
-BANNED_EXCEPT = {"node/main.cc", "storage/pacer.h", "storage/rocks_reclaim.h", "storage/rocks_reclaim.cc"}
+# the simulation does not have. hex.h wraps the deprecated function.
+BANNED_EXCEPT = {"node/main.cc", "storage/pacer.h", "storage/rocks_reclaim.h", "storage/rocks_reclaim.cc", "partition/model/hex.h"}

@@ -132,6 +132,7 @@ class StyleTest(unittest.TestCase):
                 ("client/hybrid/a.cc", "SleepFor(pause, stop);", False),
                 ("client/hybrid/workers/a.cc", "std::jthread t;", False),
                 ("storage/a.cc", "#ifdef NDEBUG", True),
+                ("client/hybrid/a.cc", "absl::HexStringToBytes(text);", True),
         ]:
             with self.subTest(path=path, code=code):
                 self.expect(path, code + "\n", style.check_banned, found)

@@ -17,6 +17,7 @@
 #include "client/hybrid/state/records.h"
 #include "client/hybrid/workers/stop.h"
 #include "client/hybrid/workers/worker.h"
+#include "partition/model/hex.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -138,7 +139,7 @@ class SqlComparer {
   }
 
   static std::string IdIn(const Rows& rows, int row) {
-    return absl::HexStringToBytes(std::string(rows.text(row, 0)));
+    return model::BytesOfHex(std::string(rows.text(row, 0)));
   }
 
   client::Key KeyIn(const Rows& rows, int row) const {

@@ -12,6 +12,7 @@
 #include "client/hybrid/sql/schema.h"
 #include "client/hybrid/state/records.h"
 #include "client/witness.h"
+#include "partition/model/hex.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -60,10 +61,10 @@ SqlCopy SqlCopyInRow(const Rows& rows, int row) {
   SqlCopy copy{.journal = {.table = text(4), .space = NumberOf<uint32_t>(text(7))},
                .state = text(5),
                .error = text(6),
-               .cleared_to = absl::HexStringToBytes(text(9)),
+               .cleared_to = model::BytesOfHex(text(9)),
                .items_copied = NumberOf<uint64_t>(text(11))};
   copy.journal.positions = PositionsOfText(text(8), copy.journal.space);
-  if (!rows.null(row, 10)) copy.scan_after = absl::HexStringToBytes(text(10));
+  if (!rows.null(row, 10)) copy.scan_after = model::BytesOfHex(text(10));
   if (copy.begun() && copy.journal.positions.empty()) copy.StartOver("its positions are damaged");
   const bool same_rows = rows.truth(row, 14) && rows.truth(row, 15) && !rows.null(row, 0);
   if (!same_rows && (copy.begun() || !copy.cleared_to.empty())) {

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/rows/launch.h"
@@ -13,6 +12,7 @@
 #include "client/hybrid/state/records.h"
 #include "client/hybrid/workers/stop.h"
 #include "client/hybrid/workers/worker.h"
+#include "partition/model/hex.h"
 #include "partition/protocol/backoff.h"
 
 namespace fastpath::hybrid {
@@ -159,7 +159,7 @@ absl::Status SqlRound::Begin(SqlCopy& copy, const api::Table& table, Clock::time
         "delete the earlier copy of " + copy.name());
     if (!last.ok()) return last.status();
     if (last->size() > 0) {
-      copy.cleared_to = absl::HexStringToBytes(std::string(last->text(0, 0)));
+      copy.cleared_to = model::BytesOfHex(std::string(last->text(0, 0)));
       continue;
     }
     Journal journal{.table = copy.name(), .space = table.journal().space()};

@@ -9,6 +9,7 @@
 
 #include "absl/strings/escaping.h"
 #include "client/backup/archive/history.h"
+#include "partition/model/hex.h"
 #include "tests/sim/backup/archive_site.h"
 
 namespace fastpath::sim {
@@ -50,7 +51,7 @@ class FrozenArchive : public ArchiveSite {
     std::ifstream list(golden / "items.txt");
     std::string key, hex;
     for (uint64_t at_s = 0; list >> at_s >> key >> hex;) {
-      marks[at_s][key] = absl::HexStringToBytes(hex);
+      marks[at_s][key] = model::BytesOfHex(hex);
     }
     ASSERT_EQ(marks.size(), 3u) << "no frozen archive " << golden;
     // Readers make locks, so they get a copy.
