@@ -89,7 +89,7 @@ class Poison(WithNodes):
         for node in self.nodes:
             node.variables["FASTPATH_READY_WITH_DATA"] = "1"
         first.call("DeleteItem", Key=key_of(keys[1]), **planted("segv"))
-        self.supervise("the group stops everywhere", lambda: all(node.stopped() for node in self.nodes))
+        self.supervise("a majority stops", self.stopped_groups)  # Then the last replica may never hear of the commit.
         self.nodes[2].kill()
         shutil.rmtree(self.nodes[2].data)
         self.nodes[2].relaunch()
