@@ -60,6 +60,7 @@ class ShortenedScans(GatewayTest):
         super().setUp()
         asked = definition(keys="p", Tags=[dict(Key="fastpath:enforce", Value="true")], **units(20, 10_000))
         self.scan = dict(TableName=call("CreateTable", asked).json["TableDescription"]["TableName"], Limit=9)
+        self.db = harness.client(0)  # The gateway that scans. Its eventual reads see its own writes, but maybe not those of others.
         for i in range(10):
             self.put(self.scan["TableName"], p=str(i), text="x" * 20_000)
 
