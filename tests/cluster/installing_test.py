@@ -207,14 +207,35 @@ class Installing(unittest.TestCase):
         self.assertNotIn(self.policy.name, self.traces())
         self.assert_up_installs()
 
-    def test_sigterm_for_all(self):
-        terminal = self.paused_up("postinst")
-        os.killpg(terminal.pid, signal.SIGTERM)
+    def kill_apt(self):
+        dpkg = (self.root / "paused").read_text().split()[1]
+        os.kill(int(pathlib.Path(f"/proc/{dpkg}/stat").read_text().rpartition(") ")[2].split()[1]), signal.SIGKILL)
+
+    def let_lone_dpkg_finish(self, terminal):
+        terminal.wait_for("waiting for dpkg")
+        self.assertTrue(self.policy.exists())
         self.go_on()
         terminal.end()
         eventually("the installation ends", lambda: has_ended(self.installer))
-        self.assertNotIn(self.policy.name, self.traces())
+        self.assertLessEqual(self.traces(), {"fastpath-installing"})
         self.assert_up_installs()
+
+    def test_sigterm_for_all_spares_dpkg(self):
+        terminal = self.paused_up("postinst")
+        os.killpg(terminal.pid, signal.SIGTERM)
+        self.let_lone_dpkg_finish(terminal)
+
+    def test_kill_9_of_apt_alone(self):
+        terminal = self.paused_up("postinst")
+        self.kill_apt()
+        self.let_lone_dpkg_finish(terminal)
+
+    def test_the_next_run_waits_for_the_dpkg_of_a_killed_one(self):
+        killed = self.paused_up("postinst")
+        os.killpg(killed.pid, signal.SIGKILL)
+        killed.end()
+        eventually("the installer has ended", lambda: has_ended(self.installer))
+        self.let_lone_dpkg_finish(self.up())
 
     def test_after_kill_9_the_policy_holds_back_nobody_and_the_next_run_finishes(self):
         self.kill_all(self.paused_up("postinst"))
