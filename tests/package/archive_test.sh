@@ -59,6 +59,8 @@ flock "$data/node1/LOCK" true
 tar -xzf "$work/the out"/symbols-*.tar.gz -C "$work"
 expect_said '  main' "$work/symbols/name-frames" "$data/node1/CRASHES"
 expect_said 'fastpath::node::' "$work/symbols/name-frames" "$data/log/node1.log"
+[[ $("$work/symbols/name-frames" "$data/log/node1.log" "$data/node1/CRASHES" | grep -c '^crash ') == 1 ]] ||
+  fail 'name-frames shows one crash as several'
 rm "$work"/symbols/*.debug
 expect_refused 'unpack the symbols of that build' "$work/symbols/name-frames" "$data/node1/CRASHES"
 
