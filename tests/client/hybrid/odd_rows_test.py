@@ -24,12 +24,12 @@ RELEASED = os.environ.get("FASTPATH_RELEASE_26")
 
 
 class Case(seeded.Case):
-    def init(self, name, columns, rows, more=""):
-        """Returns the warnings of `init`."""
+    def init(self, name, columns, rows, more="", programs=pair.BIN):
+        """Returns the warnings of `init`. It is that of `programs`, but today's daemon starts."""
         self.name, self.port, world = name, pair.free_ports(1), self.world
         self.sql(f"CREATE TABLE @ ({columns}); INSERT INTO @ VALUES {rows}")
         made = subprocess.run(
-            [pair.BIN / "fastpath-pair", "init", f"host=127.0.0.1 port={world.postgres.port} dbname=postgres user=pair", "--fresh",
+            [programs / "fastpath-pair", "init", f"host=127.0.0.1 port={world.postgres.port} dbname=postgres user=pair", "--fresh",
              "--tables", name, "--slot", name, "--endpoints", f"127.0.0.1:{world.fastpath.port}", "--listen", f"127.0.0.1:{self.port}"],
             capture_output=True, text=True, check=True)
         self.daemon = world.daemon(name, "")
@@ -335,7 +335,7 @@ class OlderRelease(Case):
         self.world.fastpath.fastpath("table", "create", name, "--partition-key", "person:S", "--sort-key", "tag:S",
                                      "--global-index", "global=due:S", "--local-index", "local=due:S")
         self.init(name, "person text, tag text, due text, score numeric, PRIMARY KEY (person, tag)",
-                  "(1, 'ok', 'a', 0), (2, 'ok', 'b', 0), (3, 'ok', 'b', 0), (2, 'nan', 'b', 'NaN')")
+                  "(1, 'ok', 'a', 0), (2, 'ok', 'b', 0), (3, 'ok', 'b', 0), (2, 'nan', 'b', 'NaN')", programs=programs)
         self.sql("INSERT INTO @ SELECT '0-' || n, 'ballast' FROM generate_series(1, 4000) n")
         self.wait()
         self.daemon.programs = programs
