@@ -76,6 +76,9 @@ END $$;
 //   CALL. It commits only as a statement of its own, since a caller would lose its SET LOCAL.
 // - No function tells whether COMMIT is allowed. So two failing ones are compared: the procedure's
 //   own, and one in EXECUTE, which fails like one in a transaction.
+// - COMMIT is also allowed after other statements of a pipeline. So the transaction must have begun
+//   with this CALL's Query or Bind message. The time of an unnamed Parse is not kept, so a caller
+//   that sends one must consent.
 constexpr char kSqlWait[] = R"sql(
 CREATE OR REPLACE PROCEDURE fastpath_sql.wait(timeout interval DEFAULT '30 seconds')
 LANGUAGE plpgsql AS $$
@@ -83,6 +86,7 @@ DECLARE
   began timestamptz := clock_timestamp();
   late record;
   done boolean;
+  must_commit boolean := pg_is_in_recovery() AND current_setting('hot_standby_feedback') = 'off';
   commits boolean := false;
   stack text;
   own_error text;
@@ -93,11 +97,24 @@ BEGIN
       HINT = 'Call it before this transaction, with that level as default_transaction_isolation.';
   END IF;
   GET DIAGNOSTICS stack = PG_CONTEXT;
-  IF pg_is_in_recovery() AND strpos(stack, chr(10)) = 0 THEN
+  IF must_commit AND strpos(stack, chr(10)) = 0 THEN
     BEGIN COMMIT;
       EXCEPTION WHEN invalid_transaction_termination THEN own_error := SQLERRM; END;
     BEGIN EXECUTE $do$DO 'BEGIN COMMIT; END'$do$;
       EXCEPTION WHEN invalid_transaction_termination THEN commits := own_error <> SQLERRM; END;
+  END IF;
+  IF must_commit AND NOT commits THEN
+    RAISE active_sql_transaction USING
+      MESSAGE = 'fastpath_sql.wait() in a transaction would stop the replay of this standby',
+      HINT = 'Send the CALL by itself, with autocommit, or switch hot_standby_feedback on.';
+  ELSIF commits AND transaction_timestamp() <> statement_timestamp()
+      AND nullif(current_setting('fastpath.wait_may_commit', true), '')::boolean IS NOT TRUE
+      AND NOT EXISTS (SELECT FROM pg_catalog.pg_cursors
+        WHERE statement = current_query() AND creation_time = transaction_timestamp()) THEN
+    RAISE active_sql_transaction USING
+      MESSAGE = 'fastpath_sql.wait() must commit on this standby, and may be part of a pipeline',
+      DETAIL = 'A commit would end the local settings and role of earlier statements.',
+      HINT = 'If there are none, SET fastpath.wait_may_commit = on. Or switch hot_standby_feedback on.';
   END IF;
   LOOP
     BEGIN
@@ -108,16 +125,13 @@ BEGIN
     EXCEPTION WHEN SQLSTATE 'FP001' THEN NULL;
     END;
     EXIT WHEN done;
-    IF pg_is_in_recovery() AND NOT commits AND current_setting('hot_standby_feedback') = 'off' THEN
-      RAISE active_sql_transaction USING
-        MESSAGE = 'fastpath_sql.wait() in a transaction would stop the replay of this standby',
-        HINT = 'Send the CALL by itself, with autocommit, or switch hot_standby_feedback on.';
-    END IF;
     IF clock_timestamp() - began >= coalesce(timeout, '30 seconds') THEN
       RAISE object_not_in_prerequisite_state USING
         MESSAGE = CASE WHEN late.name IS NULL THEN 'no table of Fastpath has a copy here'
-          ELSE format('the copy of the table %s is not current (%s)', late.name, late.state) END,
-        DETAIL = coalesce(late.error, 'It is under way, no fastpath-pair runs, or a lock holds it up.'),
+          ELSE concat('the copy of the table ', late.name, ' is not current',
+            ' (' || nullif(late.state, 'live') || ')') END,
+        DETAIL = coalesce(late.error, concat('It is under way, no fastpath-pair runs, or a lock holds it up.',
+          CASE WHEN pg_is_in_recovery() THEN ' Or the replay of this standby is behind.' END)),
         HINT = 'Look at fastpath_sql.status.';
     END IF;
     PERFORM pg_sleep(CASE WHEN commits THEN 0.002 ELSE 0.02 END);

@@ -194,6 +194,7 @@ class Faults(stores.Case):
         bank, daemon = self.begin("failed", ports=[primary.port, standby.port])
         self.server = standby
         bank.go_on(1)  # Reports and waits work on a standby.
+        self.wait_in_pipelines()
         self.wait_while_the_primary_vacuums(primary, daemon)
         self.server = primary
         standby.stop()
@@ -206,11 +207,38 @@ class Faults(stores.Case):
         bank.check()
         self.assertEqual(daemon.count("sql_copy_begins"), 2, "no table was copied twice")
 
+    def wait_in_pipelines(self):
+        """A pipeline is one transaction without BEGIN, and its local settings must outlast the call."""
+        def errors(protocol, *lines):
+            script = self.data / "pipeline.sql"
+            script.write_text("\n".join(lines) + "\n", encoding="utf-8")
+            where = f"host=127.0.0.1 port={self.server.port} user=pair dbname={self.database}"
+            return subprocess.run([pair.PG_BIN / "pgbench", "-n", "-t", "1", "-M", protocol, "-f", script, where],
+                                  capture_output=True, text=True, check=False).stderr
+
+        call = f"CALL fastpath_sql.wait('{pair.PATIENCE_S} s');"
+        pipeline = ["\\startpipeline", "SELECT set_config('shop.tenant', '7', true);", call,
+                    "SELECT current_setting('shop.tenant')::int;", "\\endpipeline"]
+        for protocol in ("extended", "prepared"):
+            self.assertRegex(errors(protocol, *pipeline), "may be part of a pipeline|in a transaction")  # 18 forbids the commit itself.
+        self.assertEqual(errors("prepared", call), "")
+        self.assertIn("SET fastpath.wait_may_commit = on", errors("extended", call))
+        self.assertEqual(errors("extended", "SET fastpath.wait_may_commit = on;", call), "")
+        self.set_feedback("on")
+        self.assertEqual(errors("extended", *pipeline), "")
+        self.set_feedback("off")
+
+    def set_feedback(self, value):
+        self.sql(f"ALTER SYSTEM SET hot_standby_feedback = {value}", "SELECT pg_reload_conf()")
+        eventually("the standby has the setting", lambda: self.sql("SHOW hot_standby_feedback") == [(value,)])
+
     def wait_while_the_primary_vacuums(self, primary, daemon):
         """A snapshot of a waiting call would stop the standby's replay of the first VACUUM, and a lock would stop the second."""
         for statements in (["BEGIN", "CALL fastpath_sql.wait()"], ["DO 'BEGIN CALL fastpath_sql.wait(); END'"]):
             self.assertIn("would stop the replay", str(self.refusal(*statements)))
         daemon.kill()
+        late = self.refusal("CALL fastpath_sql.wait('0.1 s')").diag
+        self.assertRegex(f"{late.message_primary}: {late.message_detail}", "is not current: .* replay of this standby is behind")
         where = f"\\c {self.database}\n"
         with concurrent.futures.ThreadPoolExecutor() as threads:
             calls = [threads.submit(self.wait), threads.submit(primary.run, f"{where}CALL fastpath_sql.wait('{pair.PATIENCE_S} s')")]
