@@ -29,7 +29,7 @@ constexpr std::chrono::milliseconds kFitnessPoll{100};
 constexpr Backoff<std::chrono::milliseconds> kFitnessPauses{std::chrono::milliseconds(250),
                                                             std::chrono::milliseconds(5000)};
 constexpr std::chrono::milliseconds kFitnessCallLimit{3000};
-constexpr char kNotCheckedYet[] = "checks its settings";
+constexpr char kNotCheckedYet[] = "checks its settings: ask again in a moment";
 
 absl::Status TryReplicationLink(const PostgresOptions& options) {
   absl::StatusOr<Postgres> link = Postgres::Connect(options, Link::kReplication);
