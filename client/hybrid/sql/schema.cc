@@ -72,8 +72,9 @@ END $$;
 
 // The waiter must not hold up what it waits for.
 // - It looks in a block that it undoes, which releases its locks.
-// - A standby without feedback stops its replay for an old snapshot, and only COMMIT ends that of a
-//   CALL. It commits only as a statement of its own, since a caller would lose its SET LOCAL.
+// - A standby that sends no feedback stops its replay for an old snapshot, and only COMMIT ends
+//   that of a CALL. It commits only as a statement of its own, since a caller would lose its SET
+//   LOCAL.
 // - No function tells whether COMMIT is allowed. So two failing ones are compared: the procedure's
 //   own, and one in EXECUTE, which fails like one in a transaction.
 // - COMMIT is also allowed after other statements of a pipeline. So the transaction must have begun
@@ -84,10 +85,12 @@ CREATE OR REPLACE PROCEDURE fastpath_sql.wait(timeout interval DEFAULT '30 secon
 LANGUAGE plpgsql AS $$
 DECLARE
   began timestamptz := clock_timestamp();
+  caller name := current_user;
   late record;
   done boolean;
-  must_commit boolean := pg_is_in_recovery() AND current_setting('hot_standby_feedback') = 'off';
-  commits boolean := false;
+  can_commit boolean := false;
+  alone boolean;
+  commits boolean;
   stack text;
   own_error text;
 BEGIN
@@ -97,24 +100,15 @@ BEGIN
       HINT = 'Call it before this transaction, with that level as default_transaction_isolation.';
   END IF;
   GET DIAGNOSTICS stack = PG_CONTEXT;
-  IF must_commit AND strpos(stack, chr(10)) = 0 THEN
+  IF pg_is_in_recovery() AND strpos(stack, chr(10)) = 0 THEN
     BEGIN COMMIT;
       EXCEPTION WHEN invalid_transaction_termination THEN own_error := SQLERRM; END;
     BEGIN EXECUTE $do$DO 'BEGIN COMMIT; END'$do$;
-      EXCEPTION WHEN invalid_transaction_termination THEN commits := own_error <> SQLERRM; END;
-  END IF;
-  IF must_commit AND NOT commits THEN
-    RAISE active_sql_transaction USING
-      MESSAGE = 'fastpath_sql.wait() in a transaction would stop the replay of this standby',
-      HINT = 'Send the CALL by itself, with autocommit, or switch hot_standby_feedback on.';
-  ELSIF commits AND transaction_timestamp() <> statement_timestamp()
-      AND nullif(current_setting('fastpath.wait_may_commit', true), '')::boolean IS NOT TRUE
-      AND NOT EXISTS (SELECT FROM pg_catalog.pg_cursors
-        WHERE statement = current_query() AND creation_time = transaction_timestamp()) THEN
-    RAISE active_sql_transaction USING
-      MESSAGE = 'fastpath_sql.wait() must commit on this standby, and may be part of a pipeline',
-      DETAIL = 'A commit would end the local settings and role of earlier statements.',
-      HINT = 'If there are none, SET fastpath.wait_may_commit = on. Or switch hot_standby_feedback on.';
+      EXCEPTION WHEN invalid_transaction_termination THEN can_commit := own_error <> SQLERRM; END;
+    alone := transaction_timestamp() = statement_timestamp()
+      OR nullif(current_setting('fastpath.wait_may_commit', true), '')::boolean IS TRUE
+      OR EXISTS (SELECT FROM pg_catalog.pg_cursors
+        WHERE statement = current_query() AND creation_time = transaction_timestamp());
   END IF;
   LOOP
     BEGIN
@@ -125,7 +119,19 @@ BEGIN
     EXCEPTION WHEN SQLSTATE 'FP001' THEN NULL;
     END;
     EXIT WHEN done;
-    IF clock_timestamp() - began >= coalesce(timeout, '30 seconds') THEN
+    commits := pg_is_in_recovery() AND (current_setting('hot_standby_feedback') = 'off'
+      OR NOT EXISTS (SELECT FROM pg_catalog.pg_stat_wal_receiver));
+    IF commits AND NOT can_commit THEN
+      RAISE active_sql_transaction USING
+        MESSAGE = 'fastpath_sql.wait() in a transaction would stop the replay of this standby',
+        HINT = 'Send the CALL by itself, with autocommit, or stream with hot_standby_feedback.';
+    ELSIF commits AND NOT alone THEN
+      RAISE active_sql_transaction USING
+        MESSAGE = 'fastpath_sql.wait() must commit on this standby, and may be part of a pipeline',
+        DETAIL = 'A commit would end the local settings and role of earlier statements.',
+        HINT = 'If there are none, connect with the option -c fastpath.wait_may_commit=on. '
+          'Or stream with hot_standby_feedback.';
+    ELSIF clock_timestamp() - began >= coalesce(timeout, '30 seconds') THEN
       RAISE object_not_in_prerequisite_state USING
         MESSAGE = CASE WHEN late.name IS NULL THEN 'no table of Fastpath has a copy here'
           ELSE concat('the copy of the table ', late.name, ' is not current',
@@ -136,6 +142,11 @@ BEGIN
     END IF;
     PERFORM pg_sleep(CASE WHEN commits THEN 0.002 ELSE 0.02 END);
     IF commits THEN COMMIT; END IF;
+    IF current_user <> caller THEN
+      RAISE active_sql_transaction USING
+        MESSAGE = format('fastpath_sql.wait() has committed, which ended the local role %I', caller),
+        HINT = 'Send the CALL before the pipeline.';
+    END IF;
   END LOOP;
 END $$;
 )sql";

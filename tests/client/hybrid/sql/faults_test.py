@@ -202,6 +202,8 @@ class Faults(stores.Case):
         primary.kill()
         self.server = standby
         standby.start()
+        self.set_feedback("on")  # It has no effect without a stream.
+        self.assertIn("would stop the replay", str(self.refusal("BEGIN", "CALL fastpath_sql.wait('1 s')")))
         standby.run("SELECT pg_promote()")
         bank.go_on()
         bank.check()
@@ -209,10 +211,10 @@ class Faults(stores.Case):
 
     def wait_in_pipelines(self):
         """A pipeline is one transaction without BEGIN, and its local settings must outlast the call."""
-        def errors(protocol, *lines):
+        def errors(protocol, *lines, options=""):
             script = self.data / "pipeline.sql"
             script.write_text("\n".join(lines) + "\n", encoding="utf-8")
-            where = f"host=127.0.0.1 port={self.server.port} user=pair dbname={self.database}"
+            where = f"host=127.0.0.1 port={self.server.port} user=pair dbname={self.database} options='{options}'"
             return subprocess.run([pair.PG_BIN / "pgbench", "-n", "-t", "1", "-M", protocol, "-f", script, where],
                                   capture_output=True, text=True, check=False).stderr
 
@@ -222,8 +224,11 @@ class Faults(stores.Case):
         for protocol in ("extended", "prepared"):
             self.assertRegex(errors(protocol, *pipeline), "may be part of a pipeline|in a transaction")  # 18 forbids the commit itself.
         self.assertEqual(errors("prepared", call), "")
-        self.assertIn("SET fastpath.wait_may_commit = on", errors("extended", call))
-        self.assertEqual(errors("extended", "SET fastpath.wait_may_commit = on;", call), "")
+        self.assertIn("-c fastpath.wait_may_commit=on", errors("extended", call))
+        consent = "-c fastpath.wait_may_commit=on"
+        self.assertEqual(errors("extended", call, options=consent), "")
+        pipeline_of_role = [pipeline[0], "SELECT set_config('role', 'copier', true);", call, pipeline[-1]]
+        self.assertRegex(errors("extended", *pipeline_of_role, options=consent), "ended the local role copier|in a transaction")
         self.set_feedback("on")
         self.assertEqual(errors("extended", *pipeline), "")
         self.set_feedback("off")
