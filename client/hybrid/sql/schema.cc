@@ -72,9 +72,9 @@ END $$;
 
 // The waiter must not hold up what it waits for.
 // - It looks in a block that it undoes, which releases its locks.
-// - A standby that sends no feedback stops its replay for an old snapshot, and only COMMIT ends
-//   that of a CALL. It commits only as a statement of its own, since a caller would lose its SET
-//   LOCAL.
+// - A standby stops its replay for an old snapshot, and only COMMIT ends that of a CALL. It commits
+//   only as a statement of its own, since a caller would lose its SET LOCAL. Otherwise it relies on
+//   feedback, which does not cover the backlog of a broken stream.
 // - No function tells whether COMMIT is allowed. So two failing ones are compared: the procedure's
 //   own, and one in EXECUTE, which fails like one in a transaction.
 // - COMMIT is also allowed after other statements of a pipeline. So the transaction must have begun
@@ -89,8 +89,7 @@ DECLARE
   late record;
   done boolean;
   can_commit boolean := false;
-  alone boolean;
-  commits boolean;
+  commits boolean := false;
   stack text;
   own_error text;
 BEGIN
@@ -105,10 +104,10 @@ BEGIN
       EXCEPTION WHEN invalid_transaction_termination THEN own_error := SQLERRM; END;
     BEGIN EXECUTE $do$DO 'BEGIN COMMIT; END'$do$;
       EXCEPTION WHEN invalid_transaction_termination THEN can_commit := own_error <> SQLERRM; END;
-    alone := transaction_timestamp() = statement_timestamp()
+    commits := can_commit AND (transaction_timestamp() = statement_timestamp()
       OR nullif(current_setting('fastpath.wait_may_commit', true), '')::boolean IS TRUE
       OR EXISTS (SELECT FROM pg_catalog.pg_cursors
-        WHERE statement = current_query() AND creation_time = transaction_timestamp());
+        WHERE statement = current_query() AND creation_time = transaction_timestamp()));
   END IF;
   LOOP
     BEGIN
@@ -119,18 +118,18 @@ BEGIN
     EXCEPTION WHEN SQLSTATE 'FP001' THEN NULL;
     END;
     EXIT WHEN done;
-    commits := pg_is_in_recovery() AND (current_setting('hot_standby_feedback') = 'off'
-      OR NOT EXISTS (SELECT FROM pg_catalog.pg_stat_wal_receiver));
-    IF commits AND NOT can_commit THEN
-      RAISE active_sql_transaction USING
-        MESSAGE = 'fastpath_sql.wait() in a transaction would stop the replay of this standby',
-        HINT = 'Send the CALL by itself, with autocommit, or stream with hot_standby_feedback.';
-    ELSIF commits AND NOT alone THEN
+    IF pg_is_in_recovery() AND NOT commits AND (current_setting('hot_standby_feedback') = 'off'
+        OR NOT EXISTS (SELECT FROM pg_catalog.pg_stat_wal_receiver)) THEN
+      IF NOT can_commit THEN
+        RAISE active_sql_transaction USING
+          MESSAGE = 'fastpath_sql.wait() in a transaction would stop the replay of this standby',
+          HINT = 'Send the CALL by itself, with autocommit, or stream with hot_standby_feedback.';
+      END IF;
       RAISE active_sql_transaction USING
         MESSAGE = 'fastpath_sql.wait() must commit on this standby, and may be part of a pipeline',
         DETAIL = 'A commit would end the local settings and role of earlier statements.',
-        HINT = 'If there are none, connect with the option -c fastpath.wait_may_commit=on. '
-          'Or stream with hot_standby_feedback.';
+        HINT = 'If there are none, connect with the option -c fastpath.wait_may_commit=on, or '
+          'let a superuser set that with ALTER ROLE. Or stream with hot_standby_feedback.';
     ELSIF clock_timestamp() - began >= coalesce(timeout, '30 seconds') THEN
       RAISE object_not_in_prerequisite_state USING
         MESSAGE = CASE WHEN late.name IS NULL THEN 'no table of Fastpath has a copy here'

@@ -195,6 +195,7 @@ class Faults(stores.Case):
         self.server = standby
         bank.go_on(1)  # Reports and waits work on a standby.
         self.wait_in_pipelines()
+        self.wait_beside_a_backlog()
         self.wait_while_the_primary_vacuums(primary, daemon)
         self.server = primary
         standby.stop()
@@ -231,6 +232,18 @@ class Faults(stores.Case):
         self.assertRegex(errors("extended", *pipeline_of_role, options=consent), "ended the local role copier|in a transaction")
         self.set_feedback("on")
         self.assertEqual(errors("extended", *pipeline), "")
+        self.set_feedback("off")
+
+    def wait_beside_a_backlog(self):
+        """Feedback does not cover the cleanups that the primary has already logged, so the call must renew its snapshot."""
+        self.set_feedback("on")
+        self.sql("SELECT pg_wal_replay_pause()")
+        with concurrent.futures.ThreadPoolExecutor() as threads:
+            call = threads.submit(self.wait)
+            renewed = "SELECT pid FROM pg_stat_activity WHERE query LIKE 'CALL%' AND xact_start > query_start"
+            eventually("it commits", lambda: self.sql(renewed))
+            self.sql("SELECT pg_wal_replay_resume()")
+            call.result()
         self.set_feedback("off")
 
     def set_feedback(self, value):
