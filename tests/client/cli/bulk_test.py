@@ -198,6 +198,8 @@ class Bulk(Shop):
             self.assertRegex(printed, "^(deleted|restored) [1-9]")
             return int(printed.split()[-1])
 
+        # AddressSanitizer would keep 256 MB of freed memory.
+        self.variables["ASAN_OPTIONS"] = self.variables.get("ASAN_OPTIONS", "") + ":quarantine_size_mb=0"
         count = amount(3000, 100_000)
         self.fill([{"id": f"{n:08}" + "k" * 2000, "n": n, "a": "x" * 4000} for n in range(count)], "--partition-key id")
         few, many = ([peak_kb(f"item delete T --where 'n < {limit}' --yes --save {limit}"), peak_kb(f"item undo T {limit}")]
