@@ -194,7 +194,7 @@ class Faults(stores.Case):
         bank, daemon = self.begin("failed", ports=[primary.port, standby.port])
         self.server = standby
         bank.go_on(1)  # Reports and waits work on a standby.
-        self.wait_in_pipelines()
+        self.wait_in_pipelines(primary)
         self.wait_beside_a_backlog()
         self.wait_while_the_primary_vacuums(primary, daemon)
         self.server = primary
@@ -210,7 +210,7 @@ class Faults(stores.Case):
         bank.check()
         self.assertEqual(daemon.count("sql_copy_begins"), 2, "no table was copied twice")
 
-    def wait_in_pipelines(self):
+    def wait_in_pipelines(self, primary):
         """A pipeline is one transaction without BEGIN, and its local settings must outlast the call."""
         def errors(protocol, *lines, options=""):
             script = self.data / "pipeline.sql"
@@ -225,12 +225,14 @@ class Faults(stores.Case):
         for protocol in ("extended", "prepared"):
             self.assertRegex(errors(protocol, *pipeline), "may be part of a pipeline|in a transaction")  # 18 forbids the commit itself.
         self.assertEqual(errors("prepared", call), "")
-        self.assertIn("-c fastpath.wait_may_commit=on", errors("extended", call))
         consent = "-c fastpath.wait_may_commit=on"
+        self.assertIn(consent, errors("extended", call))
         self.assertEqual(errors("extended", call, options=consent), "")
         pipeline_of_role = [pipeline[0], "SELECT set_config('role', 'copier', true);", call, pipeline[-1]]
         self.assertRegex(errors("extended", *pipeline_of_role, options=consent), "ended the local role copier|in a transaction")
         self.set_feedback("on")
+        eventually("the feedback arrives", lambda: primary.run("SELECT 1 FROM pg_stat_replication WHERE backend_xmin IS NOT NULL"))
+        self.wait()  # The standby has now replayed the earlier cleanups, which a pipeline's snapshot would stop.
         self.assertEqual(errors("extended", *pipeline), "")
         self.set_feedback("off")
 
