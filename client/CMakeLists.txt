@@ -67,14 +67,6 @@ target_link_libraries(fastpath_monitoring PUBLIC fastpath_model Threads::Threads
 fastpath_use_asio(fastpath_monitoring PRIVATE)
 fastpath_above_model(fastpath_monitoring)
 
-# Backups. The server's gateway uses them too.
-find_package(OpenSSL REQUIRED COMPONENTS Crypto)
-file(GLOB backup CONFIGURE_DEPENDS backup/*.cc backup/s3/*.cc backup/archive/*.cc)
-add_library(fastpath_backup STATIC ${backup})
-fastpath_protos(fastpath_backup backup/manifest.proto backup/filling.proto backup/archive/archive.proto)
-target_link_libraries(fastpath_backup PUBLIC fastpath_client fastpath_aws PRIVATE OpenSSL::Crypto ZLIB::ZLIB)
-fastpath_above_model(fastpath_backup)
-
 # The rule for changed settings of triggers, mirrors and pairs.
 add_library(fastpath_rollout STATIC rollout/contender.cc)
 target_link_libraries(fastpath_rollout PUBLIC fastpath_model)
@@ -115,6 +107,15 @@ fastpath_above_model(fastpath_cli)
 add_executable(fastpath cli/main.cc)
 target_link_libraries(fastpath PRIVATE fastpath_cli fastpath_build_version)
 fastpath_hot_first(fastpath cli triggers mirror backup client aws formats model)
+
+# Backups. The server's gateway uses them too. Ninja compiles in this file's order, and these small units keep the
+# processors busy while the command line's long one ends.
+find_package(OpenSSL REQUIRED COMPONENTS Crypto)
+file(GLOB backup CONFIGURE_DEPENDS backup/*.cc backup/s3/*.cc backup/archive/*.cc)
+add_library(fastpath_backup STATIC ${backup})
+fastpath_protos(fastpath_backup backup/manifest.proto backup/filling.proto backup/archive/archive.proto)
+target_link_libraries(fastpath_backup PUBLIC fastpath_client fastpath_aws PRIVATE OpenSSL::Crypto ZLIB::ZLIB)
+fastpath_above_model(fastpath_backup)
 
 # fastpath-pair. Only its own library logs, so that the repository leaves an application's spdlog alone.
 find_package(spdlog REQUIRED)
