@@ -195,7 +195,7 @@ class Faults(stores.Case):
         self.server = standby
         bank.go_on(1)  # Reports and waits work on a standby.
         self.wait_in_pipelines(primary)
-        self.wait_beside_a_backlog()
+        self.wait_beside_a_backlog(primary)
         self.wait_while_the_primary_vacuums(primary, daemon)
         self.server = primary
         standby.stop()
@@ -236,16 +236,24 @@ class Faults(stores.Case):
         self.assertEqual(errors("extended", *pipeline), "")
         self.set_feedback("off")
 
-    def wait_beside_a_backlog(self):
-        """Feedback does not cover the cleanups that the primary has already logged, so the call must renew its snapshot."""
-        self.set_feedback("on")
+    def wait_beside_a_backlog(self, primary):
+        """Feedback does not cover the cleanups that the primary has already logged. Each of them waits for a caller's snapshot."""
+        def sleepers(condition="true"):
+            return self.sql(f"SELECT pid FROM pg_stat_activity WHERE wait_event = 'PgSleep' AND {condition}")
+
+        eventually("the feedback ends", lambda: not primary.run("SELECT 1 FROM pg_stat_replication WHERE backend_xmin IS NOT NULL"))
         self.sql("SELECT pg_wal_replay_pause()")
+        primary.run(f"\\c {self.database}\nCREATE TABLE cleaned AS SELECT 1 AS n; UPDATE cleaned SET n = 2; VACUUM cleaned")
+        self.set_feedback("on")
         with concurrent.futures.ThreadPoolExecutor() as threads:
-            call = threads.submit(self.wait)
-            renewed = "SELECT pid FROM pg_stat_activity WHERE query LIKE 'CALL%' AND xact_start > query_start"
-            eventually("it commits", lambda: self.sql(renewed))
+            alone = threads.submit(self.wait)
+            eventually("it sleeps without a snapshot", lambda: all(sleepers("backend_xmin IS NULL") for _ in range(3)))
+            self.assertIn("is paused", self.refusal("BEGIN", "CALL fastpath_sql.wait('2.5 s')").diag.message_detail)
+            in_transaction = threads.submit(self.refusal, "BEGIN", f"CALL fastpath_sql.wait('{pair.PATIENCE_S} s')")
+            eventually("both wait", lambda: len(sleepers()) == 2)
             self.sql("SELECT pg_wal_replay_resume()")
-            call.result()
+            self.assertIn("stands still", str(in_transaction.result()))
+            alone.result()
         self.set_feedback("off")
 
     def set_feedback(self, value):
