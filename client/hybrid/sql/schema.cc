@@ -2,6 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/sql/row.h"
+#include "client/hybrid/sql/wait_procedure.h"
 #include "partition/auth/sigv4.h"
 
 namespace fastpath::hybrid {
@@ -67,111 +68,6 @@ BEGIN
       HINT = 'To read it anyway, SET fastpath.max_lag to a longer interval.';
   END IF;
   RETURN true;
-END $$;
-)sql";
-
-// A variable of this domain sleeps when it is declared. Unlike a statement or an expression, that
-// takes no snapshot. Even short naps with a snapshot would each stop a standby's replay at its next
-// cleanup, and a busy primary logs thousands of those in a second.
-constexpr char kSqlNap[] = R"sql(
-DO $$ BEGIN
-  IF to_regtype('fastpath_sql."$nap"') IS NULL THEN
-    CREATE DOMAIN fastpath_sql."$nap" AS boolean CHECK (pg_catalog.pg_sleep(0.02) IS NOT NULL);
-  END IF;
-END $$;
-)sql";
-
-// The waiter must not hold up what it waits for.
-// - It looks in a block that it undoes, which releases its locks.
-// - A standby stops its replay for an old snapshot, and only COMMIT ends that of a CALL. It commits
-//   only as a statement of its own, since a caller would lose its SET LOCAL. Otherwise it relies on
-//   feedback. That covers neither a backlog nor a cascade in which one standby gives none, so it
-//   gives up when the replay stands still.
-// - No function tells whether COMMIT is allowed. So two failing ones are compared: the procedure's
-//   own, and one in EXECUTE, which fails like one in a transaction.
-// - COMMIT is also allowed after other statements of a pipeline. So the transaction must have begun
-//   with this CALL's Query or Bind message. The time of an unnamed Parse is not kept, so a caller
-//   that sends one must consent.
-constexpr char kSqlWait[] = R"sql(
-CREATE OR REPLACE PROCEDURE fastpath_sql.wait(timeout interval DEFAULT '30 seconds')
-LANGUAGE plpgsql AS $$
-DECLARE
-  began timestamptz := clock_timestamp();
-  caller name := current_user;
-  late record;
-  done boolean;
-  can_commit boolean := false;
-  commits boolean := false;
-  stack text;
-  own_error text;
-  replayed pg_lsn;
-  moved_at timestamptz;
-BEGIN
-  IF current_setting('transaction_isolation') NOT LIKE 'read %' THEN
-    RAISE invalid_transaction_state USING
-      MESSAGE = 'fastpath_sql.wait() needs READ COMMITTED, since this snapshot cannot get newer',
-      HINT = 'Call it before this transaction, with that level as default_transaction_isolation.';
-  END IF;
-  GET DIAGNOSTICS stack = PG_CONTEXT;
-  IF pg_is_in_recovery() AND strpos(stack, chr(10)) = 0 THEN
-    BEGIN COMMIT;
-      EXCEPTION WHEN invalid_transaction_termination THEN own_error := SQLERRM; END;
-    BEGIN EXECUTE $do$DO 'BEGIN COMMIT; END'$do$;
-      EXCEPTION WHEN invalid_transaction_termination THEN can_commit := own_error <> SQLERRM; END;
-    commits := can_commit AND (transaction_timestamp() = statement_timestamp()
-      OR nullif(current_setting('fastpath.wait_may_commit', true), '')::boolean IS TRUE
-      OR EXISTS (SELECT FROM pg_catalog.pg_cursors
-        WHERE statement = current_query() AND creation_time = transaction_timestamp()));
-  END IF;
-  LOOP
-    BEGIN
-      SELECT * INTO late FROM fastpath_sql.status WHERE (current_at >= began) IS NOT TRUE
-        ORDER BY state = 'live', name LIMIT 1;
-      done := NOT FOUND AND EXISTS (SELECT FROM fastpath_sql.status);
-      RAISE SQLSTATE 'FP001';
-    EXCEPTION WHEN SQLSTATE 'FP001' THEN NULL;
-    END;
-    EXIT WHEN done;
-    IF pg_is_in_recovery() AND NOT commits AND (current_setting('hot_standby_feedback') = 'off'
-        OR NOT EXISTS (SELECT FROM pg_catalog.pg_stat_wal_receiver)) THEN
-      IF NOT can_commit THEN
-        RAISE active_sql_transaction USING
-          MESSAGE = 'fastpath_sql.wait() in a transaction would stop the replay of this standby',
-          HINT = 'Send the CALL by itself, with autocommit, or stream with hot_standby_feedback.';
-      END IF;
-      RAISE active_sql_transaction USING
-        MESSAGE = 'fastpath_sql.wait() must commit on this standby, and may be part of a pipeline',
-        DETAIL = 'A commit would end the local settings and role of earlier statements.',
-        HINT = 'If there are none, connect with the option -c fastpath.wait_may_commit=on, or '
-          'reconnect after a superuser has set that with ALTER ROLE. Or stream with hot_standby_feedback.';
-    ELSIF clock_timestamp() - began >= coalesce(timeout, '30 seconds') THEN
-      RAISE object_not_in_prerequisite_state USING
-        MESSAGE = CASE WHEN late.name IS NULL THEN 'no table of Fastpath has a copy here'
-          ELSE concat('the copy of the table ', late.name, ' is not current',
-            ' (' || nullif(late.state, 'live') || ')') END,
-        DETAIL = CASE WHEN pg_is_in_recovery() AND pg_is_wal_replay_paused()
-          THEN 'The replay of this standby is paused.'
-          ELSE coalesce(late.error, concat('It is under way, no fastpath-pair runs, or a lock holds it up.',
-            CASE WHEN pg_is_in_recovery() THEN ' Or the replay of this standby is behind.' END)) END,
-        HINT = 'Look at fastpath_sql.status.';
-    ELSIF commits OR NOT pg_is_in_recovery() OR pg_is_wal_replay_paused()
-        OR (replayed = pg_last_wal_replay_lsn() AND replayed < pg_last_wal_receive_lsn()) IS NOT TRUE THEN
-      replayed := pg_last_wal_replay_lsn();
-      moved_at := clock_timestamp();
-    ELSIF clock_timestamp() - moved_at > '2 s' + current_setting('recovery_min_apply_delay')::interval THEN
-      RAISE serialization_failure USING
-        MESSAGE = 'the replay of this standby stands still, maybe for the snapshot of fastpath_sql.wait()',
-        DETAIL = 'hot_standby_feedback covers no backlog, and all standbys of a cascade need it.',
-        HINT = 'Roll back and try again, or send the CALL by itself, with autocommit.';
-    END IF;
-    IF commits THEN COMMIT; END IF;
-    DECLARE nap fastpath_sql."$nap"; BEGIN END;
-    IF current_user <> caller THEN
-      RAISE active_sql_transaction USING
-        MESSAGE = format('fastpath_sql.wait() has committed, which ended the local role %I', caller),
-        HINT = 'Send the CALL before the pipeline.';
-    END IF;
-  END LOOP;
 END $$;
 )sql";
 

@@ -196,6 +196,8 @@ class Faults(stores.Case):
         bank.go_on(1)  # Reports and waits work on a standby.
         self.wait_in_pipelines(primary)
         self.wait_beside_a_backlog(primary)
+        self.wait_again_at_once(primary)
+        self.wait_beside_half_a_record(primary, daemon)
         self.wait_while_the_primary_vacuums(primary, daemon)
         self.server = primary
         standby.stop()
@@ -210,50 +212,86 @@ class Faults(stores.Case):
         bank.check()
         self.assertEqual(daemon.count("sql_copy_begins"), 2, "no table was copied twice")
 
+    def errors(self, protocol, *lines, options=""):
+        """Returns what pgbench prints when it sends these lines."""
+        script = self.data / "pipeline.sql"
+        script.write_text("\n".join(lines) + "\n", encoding="utf-8")
+        where = f"host=127.0.0.1 port={self.server.port} user=pair dbname={self.database} options='{options}'"
+        return subprocess.run([pair.PG_BIN / "pgbench", "-n", "-t", "1", "-M", protocol, "-f", script, where],
+                              capture_output=True, text=True, check=False).stderr
+
     def wait_in_pipelines(self, primary):
         """A pipeline is one transaction without BEGIN, and its local settings must outlast the call."""
-        def errors(protocol, *lines, options=""):
-            script = self.data / "pipeline.sql"
-            script.write_text("\n".join(lines) + "\n", encoding="utf-8")
-            where = f"host=127.0.0.1 port={self.server.port} user=pair dbname={self.database} options='{options}'"
-            return subprocess.run([pair.PG_BIN / "pgbench", "-n", "-t", "1", "-M", protocol, "-f", script, where],
-                                  capture_output=True, text=True, check=False).stderr
-
         call = f"CALL fastpath_sql.wait('{pair.PATIENCE_S} s');"
         pipeline = ["\\startpipeline", "SELECT set_config('shop.tenant', '7', true);", call,
                     "SELECT current_setting('shop.tenant')::int;", "\\endpipeline"]
         for protocol in ("extended", "prepared"):
-            self.assertRegex(errors(protocol, *pipeline), "may be part of a pipeline|in a transaction")  # 18 forbids the commit itself.
-        self.assertEqual(errors("prepared", call), "")
+            # PostgreSQL 18 forbids the commit itself.
+            self.assertRegex(self.errors(protocol, *pipeline), "may be part of a pipeline|in a transaction")
+        self.assertEqual(self.errors("prepared", call), "")
         consent = "-c fastpath.wait_may_commit=on"
-        self.assertIn(consent, errors("extended", call))
-        self.assertEqual(errors("extended", call, options=consent), "")
+        self.assertIn(consent, self.errors("extended", call))
+        self.assertEqual(self.errors("extended", call, options=consent), "")
         pipeline_of_role = [pipeline[0], "SELECT set_config('role', 'copier', true);", call, pipeline[-1]]
-        self.assertRegex(errors("extended", *pipeline_of_role, options=consent), "ended the local role copier|in a transaction")
+        self.assertRegex(self.errors("extended", *pipeline_of_role, options=consent), "ended the local role copier|in a transaction")
         self.set_feedback("on")
         eventually("the feedback arrives", lambda: primary.run("SELECT 1 FROM pg_stat_replication WHERE backend_xmin IS NOT NULL"))
         self.wait()  # The standby has now replayed the earlier cleanups, which a pipeline's snapshot would stop.
-        self.assertEqual(errors("extended", *pipeline), "")
+        self.assertEqual(self.errors("extended", *pipeline), "")
         self.set_feedback("off")
 
-    def wait_beside_a_backlog(self, primary):
-        """Feedback does not cover the cleanups that the primary has already logged. Each of them waits for a caller's snapshot."""
-        def sleepers(condition="true"):
-            return self.sql(f"SELECT pid FROM pg_stat_activity WHERE wait_event = 'PgSleep' AND {condition}")
+    def sleepers(self, condition="true"):
+        return self.sql(f"SELECT pid FROM pg_stat_activity WHERE wait_event = 'PgSleep' AND {condition}")
 
-        eventually("the feedback ends", lambda: not primary.run("SELECT 1 FROM pg_stat_replication WHERE backend_xmin IS NOT NULL"))
+    def await_sleep_without_a_snapshot(self):
+        eventually("it sleeps without a snapshot", lambda: all(self.sleepers("backend_xmin IS NULL") for _ in range(3)))
+
+    def pause_before_a_cleanup(self, primary):
+        """Feedback does not cover the cleanups that the primary has already logged. Each of them waits for a caller's snapshot."""
         self.sql("SELECT pg_wal_replay_pause()")
-        primary.run(f"\\c {self.database}\nCREATE TABLE cleaned AS SELECT 1 AS n; UPDATE cleaned SET n = 2; VACUUM cleaned")
+        where = f"\\c {self.database}\n"
+        primary.run(f"{where}DROP TABLE IF EXISTS cleaned; CREATE TABLE cleaned AS SELECT 1 AS n; DELETE FROM cleaned")
+        eventually("no older snapshot keeps the row",
+                   lambda: primary.run(f"{where}VACUUM cleaned; SELECT pg_relation_size('cleaned')") == "0")
         self.set_feedback("on")
+
+    def wait_beside_a_backlog(self, primary):
+        self.pause_before_a_cleanup(primary)
         with concurrent.futures.ThreadPoolExecutor() as threads:
             alone = threads.submit(self.wait)
-            eventually("it sleeps without a snapshot", lambda: all(sleepers("backend_xmin IS NULL") for _ in range(3)))
+            self.await_sleep_without_a_snapshot()
             self.assertIn("is paused", self.refusal("BEGIN", "CALL fastpath_sql.wait('2.5 s')").diag.message_detail)
             in_transaction = threads.submit(self.refusal, "BEGIN", f"CALL fastpath_sql.wait('{pair.PATIENCE_S} s')")
-            eventually("both wait", lambda: len(sleepers()) == 2)
+            eventually("both wait", lambda: len(self.sleepers()) == 2)
             self.sql("SELECT pg_wal_replay_resume()")
-            self.assertIn("stands still", str(in_transaction.result()))
+            refused = in_transaction.result()
+            self.assertIn("stands still", refused.diag.message_detail)
+            self.assertEqual(refused.pgcode, "25001", "programs repeat 40001 at once, and would stop the replay again")
             alone.result()
+        self.set_feedback("off")
+
+    def wait_again_at_once(self, primary):
+        """A call that may be in a pipeline lets the replay go on before it fails, since its caller may not pause."""
+        self.pause_before_a_cleanup(primary)
+        with concurrent.futures.ThreadPoolExecutor() as threads:
+            with contextlib.closing(self.connect()) as report, report.cursor() as cursor:
+                cursor.execute("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT")  # It holds the replay until the call is seen.
+                call = threads.submit(self.errors, "extended", f"CALL fastpath_sql.wait('{pair.PATIENCE_S} s');")
+                eventually("it waits", self.sleepers)
+                self.sql("SELECT pg_wal_replay_resume()")
+                self.await_sleep_without_a_snapshot()
+            self.assertRegex(call.result(), "(?s)stands still.*wait_may_commit")
+        self.set_feedback("off")
+
+    def wait_beside_half_a_record(self, primary, daemon):
+        """The primary sends whole pages of an open transaction. The replay then waits for a record's end, and not for the call."""
+        self.set_feedback("on")
+        self.wait()
+        daemon.kill()
+        with contextlib.closing(self.connect(server=primary)) as writer, writer.cursor() as cursor:
+            cursor.execute("BEGIN; SELECT pg_logical_emit_message(true, '', repeat('x', 50000))")
+            self.assertEqual(self.refusal("BEGIN", "CALL fastpath_sql.wait('3 s')").pgcode, stores.INCOMPLETE)
+        daemon.start()
         self.set_feedback("off")
 
     def set_feedback(self, value):

@@ -58,8 +58,8 @@ class Case(unittest.TestCase):
         self.node = self.new_node(self.database, self.addCleanup, *arguments)
         return self.node
 
-    def connect(self, user="pair"):
-        connection = psycopg2.connect(host="127.0.0.1", port=self.server.port, user=user, dbname=self.database)
+    def connect(self, user="pair", server=None):
+        connection = psycopg2.connect(host="127.0.0.1", port=(server or self.server).port, user=user, dbname=self.database)
         connection.autocommit = True
         return connection
 
