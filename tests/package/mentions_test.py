@@ -31,7 +31,7 @@ SOURCE_ENDINGS = (".cc", ".h", ".proto", ".py", ".sh", ".md", ".cmake")
 # These belong to other programs or to examples, or only look like a key or a command.
 FOREIGN = {"--force-new-cluster", "LeadingKeys", "NullMetricsFactory", "PodTopologyLabelsAdmission",
            "aws_appautoscaling_target", "endpointOverride", "synchronized_standby_slots",
-           "ignore_slots", "synchronous_mode", "synchronous_mode_strict",
+           "ignore_slots", "synchronous_mode", "synchronous_mode_strict", "max_standby_streaming_delay",
            "orders_v2", "seed_N", "gateway.keys", "fastpathd ready", "DeleteObject", "GetObject", "ListBucket",
            "PutObject", "KMSMasterKeyArn", "kms_key_arn", "ReplicationLatency", "global_table_witness",
            "BatchSize", "BisectBatchOnFunctionError", "FilterCriteria", "MaximumBatchingWindowInSeconds",
