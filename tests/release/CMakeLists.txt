@@ -26,8 +26,7 @@ release_suite(splits)
 release_suite(drivers_python python ${FASTPATH_DEBIAN_PYTHON})
 release_suite(drivers_node node ${PROJECT_BINARY_DIR}/tests/client/drivers/node/oldest)
 fastpath_needs(release_drivers_node PACKAGES javascript)
-fastpath_needs(release_pair release_names release_splits ${FASTPATH_WITH_PAIR})
-fastpath_needs(release_data release_data_sample PROGRAMS fastpath-pair)
+fastpath_needs(release_data release_data_sample release_pair release_names release_splits ${FASTPATH_WITH_PAIR})
 fastpath_needs(release_splits PROGRAMS release_split_program)
 
 # client_suite(NAME sources...): compiles and runs released programs.
@@ -48,9 +47,9 @@ function(client_suite name)
   fastpath_needs(release_${name} ${FASTPATH_WITH_PAIR})
 endfunction()
 
-client_suite(client 2027-01-02/program.cc)
+client_suite(client 2027-01-04/program.cc)
 client_suite(client_others 2026-12-22/program.cc 2026-12-26/program.cc 2026-12-28/program.cc 2026-12-30/program.cc
-             2027-01-01/program.cc 2027-01-02/asio_program.cc 2027-01-02/boost_program.cc)
+             2027-01-01/program.cc 2027-01-02/program.cc 2027-01-02/asio_program.cc 2027-01-02/boost_program.cc)
 
 # mixed_suite(KIND COMMAND...): the command runs beside the real servers of ${commit}.
 function(mixed_suite kind)
@@ -61,8 +60,8 @@ function(mixed_suite kind)
 endfunction()
 
 set(python ${FASTPATH_DEBIAN_PYTHON} -B)
-set(commits d9b23a2 cda7e1d7 b807633f 0fc4505f)
-set(command_versions 19 25 26 27)
+set(commits d9b23a2 cda7e1d7 b807633f 0fc4505f d413bc6c)
+set(command_versions 19 25 26 27 28)
 foreach(commit version IN ZIP_LISTS commits command_versions)
   foreach(upgraded 1 2)
     mixed_suite(api ${python} ${PROJECT_SOURCE_DIR}/tests/gateway/python/beside_release.py ${version})

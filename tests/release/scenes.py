@@ -1,4 +1,4 @@
-"""Records and checks the states that need a node of their own.
+"""Records and checks the states that need nodes of their own.
 
 A scene is a module. Its `record` fills a data folder, which becomes NAME.tar.xz, and returns the contents of NAME.json.
 Its `check` gets both back, for every release that has them.
@@ -12,15 +12,19 @@ import attempts
 import automatic_groups
 import crashed
 import dev_folder
+import held_cluster
 import mirrors
+import old_layout_cluster
 import settings
+import sql_copy
 import transactions
 import trigger
+import undo
 from node import folder
 from recorded import clock_at, pack, unpack
 
 SCENES = {scene.__name__: scene for scene in (transactions, mirrors, trigger, dev_folder, crashed, attempts, settings,
-                                              automatic_groups)}
+                                              automatic_groups, sql_copy, undo, held_cluster, old_layout_cluster)}
 
 
 def one_entry_a_line(value: object) -> str:

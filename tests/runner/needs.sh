@@ -112,14 +112,14 @@ build_released() {
     root=$tree with_tests=OFF build release fastpath fastpath-pair release_split_program
     export FASTPATH_RELEASED=$tree/.build/release/bin
   fi
-  for commit in d9b23a2 cda7e1d7 b807633f 0fc4505f; do
+  for commit in d9b23a2 cda7e1d7 b807633f 0fc4505f d413bc6c; do
     if [[ ${suites[*]} == *mixed_$commit* ]] && unpack_release "$commit"; then
       root=$root/.build/released-$commit with_tests=OFF build release fastpathd
     fi
   done
   [[ ! ${suites[*]} =~ fault_held_version|hybrid_fills ]] || offer_release FASTPATH_RELEASE_25 cda7e1d7
   [[ ${suites[*]} != *hybrid_odd_rows* ]] || offer_release FASTPATH_RELEASE_26 b807633f
-  [[ ! ${suites[*]} =~ everything|fault_operations|bench_year|node_pods ]] || offer_release FASTPATH_LAST_RELEASE 0fc4505f
+  [[ ! ${suites[*]} =~ everything|fault_operations|bench_year|node_pods ]] || offer_release FASTPATH_LAST_RELEASE d413bc6c
   [[ -z ${FASTPATH_RELEASED:-} ]] || export FASTPATH_OLD_BIN=${FASTPATH_OLD_BIN:-$FASTPATH_RELEASED}
   [[ -z ${FASTPATH_LAST_RELEASE:-} ]] ||
     export FASTPATH_OLD_SERVER=${FASTPATH_OLD_SERVER:-$FASTPATH_LAST_RELEASE/fastpathd}

@@ -1,0 +1,31 @@
+"""Three killed nodes with unequal log tails (three_nodes.py), which are held at command version 19.
+
+Today's nodes must give the recorded answers and end with equal digests. They keep the version while they have HOLD_VERSION.
+Without those files the version rises, also if one node starts late.
+"""
+
+import pathlib
+
+import three_nodes
+from crashed import versions_of
+from node import eventually
+from unsigned import Json
+
+HELD = 19
+
+
+def record(programs: pathlib.Path, data: pathlib.Path) -> Json:
+    expected = three_nodes.record(programs, data, hold=HELD)
+    assert expected["version"] == HELD, expected["version"]
+    return expected
+
+
+def check(programs: pathlib.Path, data: pathlib.Path, expected: Json, clock: dict[str, str]) -> None:
+    with three_nodes.opened(programs, data, expected, clock) as nodes:
+        assert all(versions_of(node) == {expected["version"]} for node in nodes)
+    for hold in data.glob("*/HOLD_VERSION"):
+        hold.unlink()
+    for late in three_nodes.late_nodes():
+        with three_nodes.opened(programs, data, expected, clock, late) as nodes:
+            eventually("the version rises", lambda: all(min(versions_of(node)) > expected["version"] for node in nodes))
+            three_nodes.check_all_agree(nodes, expected)
