@@ -6,7 +6,9 @@ const PATH = "/console/api"; // The node sees this path, also if a proxy serves 
 const SCOPE = ["us-fastpath-1", "dynamodb", "aws4_request"];
 const DAY_MS = 86400000;
 const PATIENCE_MS = 15000;
-const BODY_LIMIT_BYTES = 4 << 20; // As in node/io/http.cc.
+export const BODY_LIMIT_BYTES = 4 << 20; // As in node/io/http.cc, like the next two.
+const SMALL_BODY_BYTES = 64 << 10;
+const BUSY = /^too many (large )?calls of the console/;
 const BAD_KEY = /UnrecognizedClient|InvalidSignature|IncompleteSignature|ExpiredToken|MissingAuthentication/;
 const PROXY_WANTS_PASSWORD = "A proxy refused the call (status 401). The page's signature takes the header Authorization, so the " +
   "proxy must not ask for a password there.";
@@ -21,6 +23,7 @@ export const keep = (name, value) => sessionStorage.setItem(KEPT_PREFIX + name, 
 
 let settings = { needsKey: true };
 let clockAheadMs = 0;
+let lastLargeCall = Promise.resolve();
 
 export class Refusal extends Error {
   constructor(type, message, unsure = false) {
@@ -70,7 +73,9 @@ async function ask(name, options) {
   const response = await fetch(new URL(name, import.meta.url), { ...options, signal: AbortSignal.timeout(PATIENCE_MS) }).catch(() => {
     throw new Refusal("", "This node does not answer. The page may be out of date.", true);
   });
-  const answer = await response.json().catch(() => null);
+  const text = await response.text().catch(() => "");
+  if (response.status === 503 && BUSY.test(text)) throw new Refusal("ConsoleBusy", "This node has too many calls of the console.");
+  const answer = await new Response(text).json().catch(() => null);
   if (response.ok && answer) return answer;
   const unsure = response.ok || response.status >= 500 && !(response.status === 503 && answer?.__type);
   const message = answer?.message ?? answer?.Message ??
@@ -83,21 +88,30 @@ export async function connect() {
   clockAheadMs = Date.now() - settings.nowMs;
 }
 
+/** @param {string} text @returns {number} */
+export const sizeOf = (text) => new TextEncoder().encode(text).length;
+
 // Throws if the node could not take the parameters as they are.
 export function bodyOf(parameters) {
   const body = JSON.stringify(parameters, (name, value) => {
     if ([name, value].some((text) => typeof text === "string" && /\p{Surrogate}/u.test(text))) {
-      throw new Error("A text has half of a surrogate pair. It is not Unicode, so it cannot be stored.");
+      throw new Refusal("ValidationException", "A text has half of a surrogate pair. It is not Unicode, so it cannot be stored.");
     }
     return value;
   });
-  if (new Blob([body]).size > BODY_LIMIT_BYTES) throw new Error("The request is larger than the console's limit of 4 MiB.");
-  return body;
+  if (sizeOf(body) <= BODY_LIMIT_BYTES) return body;
+  throw new Refusal("ValidationException", "The request is larger than the console's limit of 4 MiB.");
 }
 
-export async function send(operation, body, { service = "DynamoDB_20120810", invocation } = {}) {
-  const headers = { "x-amz-target": `${service}.${operation}`, ...invocation && { "amz-sdk-invocation-id": invocation } };
-  return ask("api", { method: "POST", body, headers: session() ? signedHeaders(headers, body) : headers });
+// Large calls go one by one. The node takes only a few at once, and each must arrive within seconds also on a slow line.
+export async function send(operation, body, { service = "DynamoDB_20120810", invocation, attempt } = {}) {
+  const headers = {
+    "x-amz-target": `${service}.${operation}`,
+    ...invocation && { "amz-sdk-invocation-id": invocation, "amz-sdk-request": `attempt=${attempt}` },
+  };
+  const post = async () => ask("api", { method: "POST", body, headers: session() ? signedHeaders(headers, body) : headers });
+  if (sizeOf(body) <= SMALL_BODY_BYTES) return post();
+  return lastLargeCall = lastLargeCall.then(post, post);
 }
 
 // For calls that may be repeated. Other changes go through write.js.

@@ -3,10 +3,11 @@ import { call } from "./api.js";
 import { askByName } from "./dialog.js";
 import { el } from "./dom.js";
 import { plural } from "./format.js";
+import { conditionFailed } from "./item_changes.js";
 import { itemsAtStake } from "./losses.js";
 import { keysOf } from "./schema.js";
 import { reader } from "./search.js";
-import { eachItem, eachPage } from "./walk.js";
+import { LeftOut, eachItem, eachPage, keyInWords } from "./walk.js";
 import { sameTable } from "./write.js";
 
 const PAGE_ITEMS = 96;
@@ -23,13 +24,18 @@ async function deleteItems(described, progress) {
   const names = Object.fromEntries(keysOf(described).map((key) => [`#${key.role}`, key.name]));
   const onlyKeys = { ConsistentRead: true, ProjectionExpression: Object.keys(names).join(), ExpressionAttributeNames: names };
   const goesOn = () => progress.isConnected;
-  let deleted = 0;
+  const exists = { ConditionExpression: "attribute_exists(#key)", ExpressionAttributeNames: { "#key": names["#key"] } };
+  const refused = new LeftOut((key) => keyInWords({ keyNames: Object.values(names) }, key));
+  let [deleted, gone] = [0, 0];
   const { found, complete } = await eachPage(reader(described, {}, onlyKeys), goesOn,
-    (keys) => eachItem(keys, goesOn, unprotected(described), async (Key) => {
-      await call("DeleteItem", { TableName, Key });
-      progress.textContent = `Deleted ${plural(++deleted, "item")} so far.`;
+    (keys) => eachItem(keys, goesOn, unprotected(described), refused, async (Key) => {
+      await call("DeleteItem", { TableName, Key, ...exists })
+        .then(() => deleted++, (error) => conditionFailed(error) ? gone++ : Promise.reject(error));
+      progress.textContent = `Deleted ${plural(deleted, "item")} so far.`;
     }), PAGE_ITEMS);
-  if (!complete || deleted < found) throw new Error(`Stopped after deleting ${plural(deleted, "item")}. ${TableName} is not empty.`);
+  if (!complete || deleted + gone < found) {
+    throw new Error(`Stopped after deleting ${plural(deleted, "item")}. ${TableName} is not empty.${refused.inWords("refused")}`);
+  }
   return deleted;
 }
 

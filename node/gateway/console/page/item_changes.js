@@ -1,4 +1,4 @@
-// Adds, edits and deletes an item without destroying somebody else's change. `place` is { TableName, TableId, keyNames }.
+// Adds, edits and deletes an item without destroying somebody else's change. `place` is { TableName, TableId, keyNames, intent }.
 //
 // A condition can test neither an item's version nor the absence of unnamed attributes. So an edit writes only the
 // attributes that it changes, each on the condition that it still has its old value. The legacy parameters are used,
@@ -49,7 +49,7 @@ const conflictOf = (place, item) => async (error) => {
 /** @param {object} place @param {object} Item @param {() => unknown} [check] @returns {Promise<boolean>} False: the key exists. */
 export function putNew(place, Item, check) {
   const Expected = byName([place.keyNames[0]], () => ({ Exists: false }));
-  return write("PutItem", { TableName: place.TableName, Item, Expected }, check)
+  return write("PutItem", { TableName: place.TableName, Item, Expected }, check, place.intent)
     .then(() => true, (error) => conditionFailed(error) ? false : Promise.reject(error));
 }
 
@@ -65,7 +65,7 @@ export async function editItem(place, before, after, besideOthers) {
   }
   const AttributeUpdates = byName(names, (name) => attribute(after, name) ? { Value: after[name] } : { Action: "DELETE" });
   await write("UpdateItem", { ...keyOf(place, before), AttributeUpdates, Expected: expected(place, before, names) },
-    (repeated) => repeated || besideOthers || requireUnchanged(place, before)).catch(conflictOf(place, before));
+    (repeated) => repeated || besideOthers || requireUnchanged(place, before), place.intent).catch(conflictOf(place, before));
 }
 
 // Returns the item that was deleted. It has more attributes than `item` if they came between the check and the deletion.
@@ -76,6 +76,6 @@ export async function deleteItem(place, item) {
       "It was not deleted. PartiQL's DELETE removes it without that proof.");
   }
   const answer = await write("DeleteItem", { ...keyOf(place, item), Expected: expected(place, item, names), ReturnValues: "ALL_OLD" },
-    (repeated) => requireUnchanged(place, item, { mayBeGone: repeated })).catch(conflictOf(place, item));
+    (repeated) => requireUnchanged(place, item, { mayBeGone: repeated }), place.intent).catch(conflictOf(place, item));
   return answer.Attributes;
 }

@@ -1,5 +1,5 @@
-// The dialog that shows, adds, edits and deletes one item. `table` is { TableName, TableId, keyNames, ttl, changed }, and
-// the last is called after each change.
+// The dialog that shows, adds, edits and deletes one item. `table` is { TableName, TableId, keyNames, ttl, described, changed },
+// and the last is called after each change.
 import { nowMs } from "./api.js";
 import { ask, openDialog } from "./dialog.js";
 import { button, el, facts, listen, quiet } from "./dom.js";
@@ -7,7 +7,8 @@ import { check } from "./fields.js";
 import { brief, briefKey, plain, typed, visible } from "./format.js";
 import { Conflict, addItem, attribute, changedNames, deleteItem, editItem, readItem } from "./item_changes.js";
 import { looksTyped, parseItem } from "./parse.js";
-import { keepChange } from "./undo.js";
+import { keepChange, whyIrreversible } from "./undo.js";
+import { newId } from "./write.js";
 
 const CHANGES_SHOWN = 8;
 const NOTATION = 'JSON, with sets as <<1, 2>> and binary values as b64"AP8=". Numbers keep every digit. Ctrl+Enter saves.';
@@ -60,7 +61,7 @@ class Editor {
 
   // `original` is the item as it was read; a new item has none.
   constructor(visit, table, original) {
-    Object.assign(this, { visit, table, original });
+    Object.assign(this, { visit, table: { ...table, intent: newId() }, original });
   }
 
   open(title, item, warning) {
@@ -96,20 +97,28 @@ class Editor {
     return Boolean(this.original && this.changes()?.some((name) => this.table.keyNames.includes(name)));
   }
 
-  // Says which change probably means something else than its author thinks.
-  /** @returns {string | undefined} */
-  surprise() {
-    if (!this.changes({})) return undefined;
-    const item = this.text.read();
-    return this.changes({}).filter((name) => attribute(item, name)).map((name) => !this.text.withTypes.read() && looksTyped(item[name])
-      ? `${visible(name)} looks like DynamoDB JSON, but would be stored as a map. Write the plain value, or tick DynamoDB JSON.`
-      : name === this.table.ttl && noteOfExpiry(name, item[name])).find(Boolean);
+  // Says which change would be stored as something else than its author thinks.
+  /** @returns {string | false} */
+  mistake() {
+    const item = !this.text.withTypes.read() && this.changes({}) && this.text.read();
+    const name = item && this.changes({}).find((changed) => attribute(item, changed) && looksTyped(item[changed]));
+    return Boolean(name) && `${visible(name)} looks like DynamoDB JSON, but would be a map. Write the plain value, or tick DynamoDB JSON.`;
+  }
+
+  // Says what saving would mean, if that is not obvious.
+  /** @returns {string | false} */
+  consequence() {
+    if (!this.changes({})) return false;
+    const [item, { ttl, described }] = [this.text.read(), this.table];
+    const why = this.original && !this.hasNewKey() && whyIrreversible(described, this.original, item);
+    if (why) return `This edit cannot be undone. ${why}`;
+    return this.changes({}).includes(ttl) && Boolean(attribute(item, ttl)) && noteOfExpiry(ttl, item[ttl]);
   }
 
   relabel() {
     const newKey = this.hasNewKey();
     this.saveButton.textContent = !this.original ? "Add" : newKey ? "Save as new item" : "Save";
-    const warning = [newKey && NEW_KEY, this.surprise()].filter(Boolean).join(" ");
+    const warning = [newKey && NEW_KEY, this.mistake(), this.consequence()].filter(Boolean).join(" ");
     if (this.hint.textContent !== (warning || NOTATION)) this.hint.textContent = warning || NOTATION;
     this.hint.classList.toggle("warn", Boolean(warning));
   }
@@ -129,6 +138,7 @@ class Editor {
 
   async save(besideOthers = false) {
     const item = this.text.readOrPoint();
+    if (this.mistake()) throw new Error(this.mistake());
     if (!this.original || this.hasNewKey()) {
       await addItem(this.table, item);
       return this.finish(this.original ? "Added a new item. The original is unchanged." : "Added the item.");
@@ -146,7 +156,9 @@ class Editor {
 
   confirmDeletion() {
     const key = facts(this.table.keyNames.map((name) => [visible(name), briefKey(this.original[name])]));
-    ask(this.visit, { title: "Delete this item?", action: "Delete item", danger: true }, [key], async () => {
+    const why = whyIrreversible(this.table.described, this.original);
+    const parts = [key, why && el("p.warn", `An undo cannot put this item back. ${why}`)];
+    ask(this.visit, { title: "Delete this item?", action: "Delete item", danger: true }, parts, async () => {
       this.attempt(() => this.delete());
     });
   }

@@ -1,11 +1,15 @@
-// Items as files: lines of DynamoDB JSON, which lose nothing, and CSV.
+// Items as files: lines of DynamoDB JSON, and CSV in the notation of client/formats/csv_column.h. Neither loses anything.
 import { el } from "./dom.js";
-import { isNumber } from "./filters.js";
+import { typeOf } from "./filters.js";
 import { plain } from "./format.js";
 import { attribute } from "./item_changes.js";
 import { parseItem, parseValue } from "./parse.js";
 
-const FORMULA = /^\s*[=+\-@]|^[\t\r]/; // A spreadsheet would run such a text.
+const BLANKS = /^[ \t\r\n\u00a0\u200b\ufeff]+|[ \t\r\n\u00a0\u200b\ufeff]+$/g;
+// A spreadsheet would run the first two as formulas.
+const NEEDS_APOSTROPHE = /^[\s\u200b]*[=+\-@\uff1d\uff0b\uff0d\uff20]|^[\t\r']|^\s*$/;
+const LIKE_A_VALUE = /^([{["]|<<|b64")|^(null|[Tt][Rr][Uu][Ee]|[Ff][Aa][Ll][Ss][Ee]|[+-]?[\d.,]+([eE][+-]?\d+)?)$/;
+const TYPED_HEADING = /^'?(.+):(S|N|B|BOOL|JSON|ANY)$/s;
 const URL_LASTS_MS = 60000;
 const CELL = /(?:"([^"]*(?:""[^"]*)*)"|([^",\r\n][^,\r\n]*)?)(,|\r\n|\n|\r|$)/y;
 
@@ -13,7 +17,7 @@ const CELL = /(?:"([^"]*(?:""[^"]*)*)"|([^",\r\n][^,\r\n]*)?)(,|\r\n|\n|\r|$)/y;
 export const jsonLines = (items) => items.map((item) => `${JSON.stringify(item)}\n`);
 
 /** @param {string} text @returns {string} */
-const csvCell = (text) => /[",\r\n]|^\s|\s$|^$/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
+const csvCell = (text) => /[",;\t\r\n]|^\s|\s$/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
 
 // Whether a cell is a map, list or set, as a download writes them.
 /** @param {string} cell @returns {boolean} */
@@ -25,24 +29,40 @@ export function isNested(cell) {
   }
 }
 
-/** @param {string} text @returns {boolean} */
-const looksLikeOtherType = (text) => isNumber(text) || text === "true" || text === "false" || isNested(text);
+/** @param {string} cell @returns {boolean} */
+export const looksLikeValue = (cell) => LIKE_A_VALUE.test(cell.replace(BLANKS, ""));
 
-// Also returns the columns that cannot be read back as they were.
-/** @param {object[]} items @param {string[]} keyNames @returns {{ lines: string[], lossy: string[] }} */
-export function csvLines(items, keyNames) {
+// `type` is undefined if the heading has none.
+/** @param {string} heading @param {string[]} keyNames @returns {{ name: string, type?: string }} */
+export function columnOf(heading, keyNames) {
+  const [, name = heading, type] = !keyNames.includes(heading) && TYPED_HEADING.exec(heading) || [];
+  return { name, type };
+}
+
+// The heading has a type only if a reader would otherwise guess wrongly.
+/** @param {string} name @param {object[]} values @param {object} table @returns {{ heading: string, cell: (value: object) => string }} */
+function csvColumn(name, values, { keyNames, ttl, described }) {
+  const types = new Set(values.map(typeOf).map((each) => ["S", "N", "B", "BOOL"].includes(each) ? each : "JSON"));
+  const type = types.size <= 1 ? [...types][0] ?? "S" : types.has("S") ? "ANY" : "JSON";
+  const textOf = (value) => type === "B" ? value.B : value.S;
+  const escapes = (text) => text !== undefined && (NEEDS_APOSTROPHE.test(text) || type === "ANY" && looksLikeValue(text));
+  const expected = name === ttl ? "N" : described.AttributeDefinitions.find((key) => key.AttributeName === name)?.AttributeType;
+  const guessable = (expected ?? type) === type &&
+    (type === "S" ? !values.some(({ S }) => looksLikeValue(S)) : ["N", "BOOL"].includes(type));
+  const oddName = NEEDS_APOSTROPHE.test(name) || /^[\s\u200b{[]|[\s\u200b]$/.test(name);
+  const bare = (keyNames.includes(name) || guessable) && !oddName && !TYPED_HEADING.test(name) && !values.map(textOf).some(escapes);
+  const cell = (value) => escapes(textOf(value)) ? `'${textOf(value)}` : textOf(value) ?? plain(value).replace(/\n */g, "");
+  return { heading: bare ? name : `${oddName ? "'" : ""}${name}:${type}`, cell };
+}
+
+/** @param {object[]} items @param {object} table @returns {string[]} */
+export function csvLines(items, table) {
   const others = new Set();
   for (const item of items) Object.keys(item).forEach((name) => others.add(name));
-  const [names, lossy] = [[...new Set([...keyNames, ...[...others].sort()])], new Set()];
-  const asText = (text) => csvCell(FORMULA.test(text) ? `'${text}` : text);
-  const cell = (value, name) => {
-    if (!value) return "";
-    if (value.N) return value.N;
-    if (value.S === undefined || FORMULA.test(value.S) || looksLikeOtherType(value.S) && !keyNames.includes(name)) lossy.add(name);
-    return asText(value.S ?? value.B ?? plain(value).replace(/\n */g, ""));
-  };
-  const rows = [names.map(asText), ...items.map((item) => names.map((name) => cell(attribute(item, name), name)))];
-  return { lines: rows.map((cells) => `${cells.join()}\r\n`), lossy: [...lossy] };
+  const names = [...new Set([...table.keyNames, ...[...others].sort()])];
+  const columns = names.map((name) => csvColumn(name, items.map((item) => attribute(item, name)).filter(Boolean), table));
+  const cells = (item) => names.map((name, place) => attribute(item, name) ? columns[place].cell(item[name]) : "");
+  return [columns.map(({ heading }) => heading), ...items.map(cells)].map((row) => `${row.map(csvCell).join()}\r\n`);
 }
 
 /** @param {string} name @param {string[]} lines @returns {void} */
@@ -52,10 +72,11 @@ export function saveFile(name, lines) {
   setTimeout(() => URL.revokeObjectURL(href), URL_LASTS_MS);
 }
 
-/** @param {string} text @returns {object[]} */
+// Each item with its place in the file.
+/** @param {string} text @returns {[object, string][]} */
 export const itemsOfJsonLines = (text) => text.split("\n").flatMap((line, place) => {
   try {
-    return line.trim() ? [parseItem(line, true)] : [];
+    return line.trim() ? [[parseItem(line, true), `line ${place + 1}`]] : [];
   } catch (error) {
     throw new Error(`Line ${place + 1} of the file: ${error.message.replace(/^Line 1, /, "")}`);
   }

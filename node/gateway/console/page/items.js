@@ -37,7 +37,9 @@ export async function items(search, visit) {
     size.remove();
     visit.attempt(results.load);
   };
-  const table = { TableName, TableId: described.TableId, keyNames: ownKeys.map((key) => key.name), ttl: expiry.AttributeName, changed };
+  const table = {
+    TableName, TableId: described.TableId, keyNames: ownKeys.map((key) => key.name), ttl: expiry.AttributeName, described, changed,
+  };
   const results = itemPages(visit, reader(described, search), keyNames, (item) => visit.attempt(() => openItem(visit, table, item)));
   const blank = Object.fromEntries(ownKeys.map(({ name, type }) => [name, { [type]: type === "N" ? "0" : "" }]));
   const form = searchForm(described, search, visit.go);
@@ -45,6 +47,6 @@ export async function items(search, visit) {
   const [notes] = await Promise.all([notesOf(described, search).catch(() => []), visit.attempt(results.load)]);
   form.append(el("div.notes", { role: "status" }, notes.map((note) => el("p", note))),
     matchButtons({ visit, table, described, search }, form));
-  const actions = [size, button("Upload", () => upload(visit, table, described)), button("Add item", () => newItem(visit, table, blank))];
+  const actions = [size, button("Upload", () => upload(visit, table)), button("Add item", () => newItem(visit, table, blank))];
   return tablePage(TableName, "items", tableBanner(TableName), card("Items", actions, form, undoList(visit, table), results));
 }

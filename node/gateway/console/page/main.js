@@ -8,9 +8,10 @@ import { items } from "./items.js";
 import { pair } from "./pair.js";
 import { partiql } from "./partiql.js";
 import { settings } from "./settings.js";
+import { askForKey, confirmSignOut } from "./sign_out.js";
 import { survey } from "./survey.js";
 import { tables } from "./tables.js";
-import { forgetChanges } from "./undo.js";
+import { forgetChanges, keepsDeletions } from "./undo.js";
 
 const REFRESH_MS = 2000;
 const NOTICE_MS = 6000;
@@ -47,20 +48,28 @@ function leave(why) {
   complain(why);
 }
 
+// Goes on with a new key.
+function resume() {
+  byId("key-id").textContent = session().id;
+  if (!document.querySelector("dialog")) show();
+}
+
 // One stay on a page. Answers that arrive after the next has begun are dropped.
 function beginVisit() {
   const number = ++visits;
   const current = () => number === visits;
   const fail = (error) => {
     if (!current()) return;
-    if (error.badKey) leave(KEY_REFUSED);
-    else complain(error.message);
+    if (!error.badKey) complain(error.message);
+    else if (keepsDeletions() || hasUnsavedText()) askForKey(visit, KEY_REFUSED, resume, () => leave(KEY_REFUSED));
+    else leave(KEY_REFUSED);
   };
   const attempt = (work) => {
     if (current()) complain("");
     return work().catch(fail);
   };
-  return { current, fail, attempt, go, tell, complain };
+  const visit = { current, fail, attempt, go, tell, complain };
+  return visit;
 }
 
 // `shown` is the last survey.
@@ -154,7 +163,7 @@ addEventListener("keydown", (event) => {
   if (submits || (event.repeat && !inText)) event.preventDefault(); // A held key acts once.
   if (submits && !event.repeat) event.target.form.requestSubmit();
 }, true);
-listen(byId("sign-out"), { click: () => leave("") });
+listen(byId("sign-out"), { click: () => keepsDeletions() ? confirmSignOut(() => leave("")) : leave("") });
 byId("place").textContent = PLACE;
 byId("unencrypted").hidden = isSecureContext;
 // A page cannot refuse Back or Forward, so it returns to its address.

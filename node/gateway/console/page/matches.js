@@ -3,22 +3,22 @@ import { PLACE } from "./api.js";
 import { ask, openDialog } from "./dialog.js";
 import { button, el, listen, quiet } from "./dom.js";
 import { unprotected } from "./empty_table.js";
-import { choice } from "./fields.js";
-import { Placeholders, filtersOf } from "./filters.js";
+import { check, choice } from "./fields.js";
+import { Placeholders, filtersOf, hasValue } from "./filters.js";
 import { bytes, count, plural, visible } from "./format.js";
 import { attribute, changedNames, conditionFailed, keyOf, readItem } from "./item_changes.js";
 import { csvLines, jsonLines, saveFile } from "./item_files.js";
 import { indexesOf, keysOf } from "./schema.js";
 import { reader, searchInWords } from "./search.js";
 import { notesOf } from "./search_notes.js";
-import { keepChange, requireRoomForDeletion } from "./undo.js";
-import { eachItem, eachPage, tallyInWords } from "./walk.js";
-import { sameTable, write } from "./write.js";
+import { keepChange, requireRoomForDeletion, whyIrreversible } from "./undo.js";
+import { LeftOut, eachItem, eachPage, keyInWords, tallyInWords } from "./walk.js";
+import { newId, sameTable, write } from "./write.js";
 
 const KEPT_LIMIT_BYTES = 128 << 20;
 const DELETED_LIMIT = 100000;
 const TESTED_LIMIT = 50; // With the filters they must fit into one expression.
-const FORMATS = [["jsonl", "Lines of DynamoDB JSON, which lose nothing"], ["csv", "CSV, for spreadsheets"]];
+const FORMATS = [["jsonl", "Lines of DynamoDB JSON"], ["csv", "CSV, for spreadsheets"]];
 
 /** @typedef {{ visit: object, table: object, described: object, search: Record<string, string> }} Scope */
 
@@ -80,14 +80,12 @@ export function downloadMatches(scope) {
   const { visit, table } = scope;
   const [format, status] = [choice("Format", FORMATS), el("strong", { role: "status" })];
   const parts = [subjectOf(scope), !findsWholeItems(scope) && el("p.warn", "This index has only some of the items' attributes."), format,
-    quiet("CSV has no types, and puts ' before a text that a spreadsheet would take for a formula."), status];
+    quiet("Upload and fastpath import read both back exactly. For that, a heading of CSV may have a type, as in zip:S."), status];
   ask(visit, { title: "Download", action: "Download", keeps: false }, parts, async () => {
     const { items } = await collect(scope, status) ?? {};
     if (!items) return;
-    const { lines, lossy = [] } = format.read() === "csv" ? csvLines(items, table.keyNames) : { lines: jsonLines(items) };
-    saveFile(`${table.TableName}.${format.read()}`, lines);
-    const changed = lossy.length > 0 ? ` CSV does not keep ${lossy.slice(0, 8).map(visible).join(", ")} exactly.` : "";
-    visit.tell(`Downloaded ${plural(items.length, "item")}.${changed}`);
+    saveFile(`${table.TableName}.${format.read()}`, format.read() === "csv" ? csvLines(items, table) : jsonLines(items));
+    visit.tell(`Downloaded ${plural(items.length, "item")}.`);
   });
 }
 
@@ -101,22 +99,27 @@ function deletionOf({ table, described, search }, listed) {
   return { ...keyOf(table, listed), ConditionExpression: tests.join(" AND "), ...placeholders.parameters(), ReturnValues: "ALL_OLD" };
 }
 
-/** @param {Scope} scope @param {object[]} items @param {Element} status @returns {Promise<void>} */
-async function deleteAll(scope, items, status) {
+// With `forGood` it also deletes the items that an undo cannot put back.
+/** @param {Scope} scope @param {object[]} items @param {boolean} forGood @param {Element} status @returns {Promise<void>} */
+async function deleteAll(scope, items, forGood, status) {
   const { table, described, search } = scope;
-  const [deleted, unsure] = [[], []];
+  const [deleted, unsure, stayed] = [[], [], new LeftOut((item) => keyInWords(table, item))];
   let spared = 0;
   const result = () => `Deleted ${count(deleted.length)} of ${plural(items.length, "item")}.` +
-    (spared ? ` Spared ${count(spared)} that had changed.` : "") + (unsure.length ? ` ${count(unsure.length)} more may be deleted.` : "");
-  const check = searchInWords(described, search) ? sameTable(table) : unprotected(table);
+    (spared ? ` Spared ${count(spared)} that had changed.` : "") + (unsure.length ? ` ${count(unsure.length)} more may be deleted.` : "") +
+    stayed.inWords("stayed");
+  const checkTable = searchInWords(described, search) ? sameTable(table) : unprotected(table);
   try {
-    await eachItem(items, () => status.isConnected, check, async (listed) => {
+    await eachItem(items, () => status.isConnected, checkTable, stayed, async (listed) => {
       // No condition can see a new attribute. The undo also needs the whole item if the answer is lost.
       const whole = await readItem(table, listed);
+      const why = whole && !forGood && whyIrreversible(described, whole);
       if (!whole || findsWholeItems(scope) && changedNames(listed, whole).length > 0) {
         spared++;
+      } else if (why) {
+        stayed.add(listed, `An undo could not put it back. ${why}`);
       } else {
-        await write("DeleteItem", deletionOf(scope, listed)).then((answer) => deleted.push(answer.Attributes), (error) => {
+        await write("DeleteItem", deletionOf(scope, listed), null, newId()).then((answer) => deleted.push(answer.Attributes), (error) => {
           if (error.unsure) unsure.push(whole);
           if (!conditionFailed(error)) throw error;
           spared++;
@@ -126,32 +129,68 @@ async function deleteAll(scope, items, status) {
     });
   } finally {
     if (deleted.length + unsure.length > 0) keepChange({ place: table, text: result(), deleted: [...deleted, ...unsure], many: true });
-    else if (spared > 0) scope.visit.tell(result());
+    else if (spared + stayed.size > 0) scope.visit.tell(result());
     table.changed();
   }
+}
+
+// A negated filter on a misspelt name passes all items.
+/** @param {Scope} scope @param {() => boolean} goesOn @returns {Promise<void>} */
+async function requireKnownNames(scope, goesOn) {
+  const filters = filtersOf(scope.search);
+  for (const { name } of filters.filter(({ is }) => is === "NE" || is === "NOT_CONTAINS")) {
+    if (filters.some((other) => other.name === name && !hasValue(other.is))) continue;
+    const search = { ...scope.search, filters: JSON.stringify([{ name, is: "EXISTS", value: "" }]) };
+    let seen = false;
+    const { examined, complete } = await eachPage(matchReader({ ...scope, search }, { Select: "COUNT" }), () => !seen && goesOn(),
+      (_, { found }) => seen = found > 0);
+    if (seen || !complete || examined === 0) continue;
+    throw new Error(`No examined item has ${visible(name)}, so all pass its filter. If you mean that, use the test "is missing".`);
+  }
+}
+
+// Offers to delete also the items that an undo cannot put back. It reads as the items to delete.
+/** @param {Scope} scope @param {object[]} items @returns {Element} */
+function chosenItems({ table, described }, items) {
+  const [lost, forGood] = [new LeftOut((item) => keyInWords(table, item)), check("Delete these too, for good", false)];
+  const reversible = items.filter((item) => {
+    const why = whyIrreversible(described, item);
+    if (why) lost.add(item, why);
+    return !why;
+  });
+  return el("div.stack", { read: () => forGood.read() ? items : reversible, forGood: forGood.read },
+    lost.size > 0 && [el("p.warn", lost.inWords("of them stay, since an undo could not put them back")), forGood]);
 }
 
 /** @param {Scope} scope @returns {void} */
 export function deleteMatches(scope) {
   requireRoomForDeletion();
   const [status, confirm] = [el("strong", { role: "status" }, "Searching…"), el("button.danger", { disabled: true }, "Delete")];
-  let items;
+  let chosen;
+  const offer = () => {
+    const { length } = chosen.read();
+    Object.assign(confirm, { disabled: length === 0, textContent: `Delete ${plural(length, "item")}` });
+  };
+  const search = async () => {
+    scope = { ...scope, described: await sameTable(scope.table)() }; // It may have a new index.
+    await requireKnownNames(scope, () => status.isConnected);
+    const found = await collect(scope, status, DELETED_LIMIT);
+    if (!found) return;
+    status.textContent = matchesInWords(found.items.length, found.examined);
+    status.after(chosen = listen(chosenItems(scope, found.items), { change: offer }));
+    offer();
+  };
   openDialog(scope.visit, "Delete matches", ({ form, problem, close, run }) => {
     listen(form, {
       submit: () => confirm.disabled || run(async () => {
-        confirm.disabled = true; // After a failure, the list is out of date.
-        await deleteAll(scope, items, status);
+        confirm.disabled = chosen.inert = true; // After a failure, the list is out of date.
+        await deleteAll(scope, chosen.read(), chosen.forGood(), status);
         close();
       }),
     });
     form.append(el("div.heading", el("h2", "Delete matches")), el("div.fields", subjectOf(scope), status,
       quiet(`An item stays if ${findsWholeItems(scope) ? "it" : "one of its values in this index"} changes first. Cancel stops it. ` +
         "Undo works until you reload or close this tab.")), problem, el("footer.end", button("Cancel", close, ".stops"), confirm));
-    queueMicrotask(() => collect(scope, status, DELETED_LIMIT).then((found) => {
-      if (!found) return;
-      ({ items } = found);
-      status.textContent = matchesInWords(items.length, found.examined);
-      Object.assign(confirm, { disabled: items.length === 0, textContent: `Delete ${plural(items.length, "item")}` });
-    }, (error) => problem.append(error.message)));
+    queueMicrotask(() => search().catch((error) => problem.append(error.message)));
   });
 }

@@ -23,7 +23,8 @@ function parametersOf(text) {
 /** @param {string} text @returns {string} */
 function noteOfParameters(text) {
   try {
-    return parametersOf(text)?.some(looksTyped) ? 'A parameter such as {"N": "5"} is a map here. Write the plain value: 5.' : "";
+    return parametersOf(text)?.some(looksTyped)
+      ? 'A parameter such as {"N": "5"} is a map here. Write the plain value, 5, or write the map into the statement.' : "";
   } catch {
     return ""; // Run reports it.
   }
@@ -72,6 +73,7 @@ export async function partiql({ table }, visit) {
   };
   const submit = () => run(async () => {
     const request = { Statement: statement.value, Parameters: parametersOf(parameters.value) };
+    if (noteOfParameters(parameters.value)) throw new Error(noteOfParameters(parameters.value));
     if (JSON.stringify(request) !== lastWrite) return execute(request);
     return ask(visit, { title: "Run it again?", action: "Run again" }, [el("p", "This statement has just been executed.")], async () => {
       run(() => execute(request));

@@ -1,6 +1,6 @@
 // Turns a search, as the page's address has it, into a Scan or a Query.
 import { call } from "./api.js";
-import { Placeholders, TESTS, filtersOf, hasValue } from "./filters.js";
+import { Placeholders, TESTS, filtersOf, hasValue, stepsOf } from "./filters.js";
 import { visible } from "./format.js";
 import { keysOf } from "./schema.js";
 
@@ -22,9 +22,21 @@ export const searchInWords = (described, search) => [...keyTestsOf(described, se
   .map(({ name, is, type, value, end }) => visible([name, TESTS.get(is)?.[0], hasValue(is) && (type === "NULL" ? "null" : value || '""'),
     is === "BETWEEN" && `and ${end}`].filter(Boolean).join(" "))).join(", and ");
 
+// The filter of a global index takes any attribute that the index does not hold for missing.
+/** @param {object} described @param {Record<string, string>} search @returns {void} */
+function requireIndexed(described, search) {
+  const { Projection } = described.GlobalSecondaryIndexes?.find(({ IndexName }) => IndexName === search.index) ?? {};
+  if (!Projection || Projection.ProjectionType === "ALL") return;
+  const held = [...keysOf(described), ...keysOf(described, search.index)].map(({ name }) => name).concat(Projection.NonKeyAttributes ?? []);
+  const other = filtersOf(search).find(({ name }) => !held.includes(name) && !held.includes(stepsOf(name)[0]));
+  if (!other) return;
+  throw new Error(`The index ${search.index} does not hold ${visible(other.name)}, so a filter cannot test it. Search without the index.`);
+}
+
 // `more` has further parameters of the calls.
 /** @param {object} described @param {Record<string, string>} search @param {object} more @returns {Reader} */
 export const reader = (described, search, more = {}) => async (ExclusiveStartKey, Limit) => {
+  requireIndexed(described, search);
   const placeholders = new Placeholders();
   const KeyConditionExpression = keyTestsOf(described, search).map((test) => placeholders.test(placeholders.name(test.name), test))
     .join(" AND ");

@@ -1,12 +1,16 @@
 // Keeps the tab's last changes of items in memory, and takes them back. An undo never overwrites a later change.
+import { BODY_LIMIT_BYTES, sizeOf } from "./api.js";
 import { button, el, listen } from "./dom.js";
-import { count, plural } from "./format.js";
-import { Conflict, editItem, putNew } from "./item_changes.js";
+import { count, plural, visible } from "./format.js";
+import { Conflict, attribute, changedNames, editItem, putNew } from "./item_changes.js";
 import { jsonLines, saveFile } from "./item_files.js";
-import { eachItem } from "./walk.js";
-import { sameTable } from "./write.js";
+import { TYPE_NAMES, indexesOf, keysOf } from "./schema.js";
+import { LeftOut, eachItem, keyInWords } from "./walk.js";
+import { newId, sameTable } from "./write.js";
 
 const KEPT_LIMIT = 5; // It holds for single changes, and again for deletions of many items.
+const KEY_LIMITS_BYTES = { key: 2048, sort: 1024 };
+const PUT_OVERHEAD_BYTES = 4096;
 
 // An edit has `before` and `after`, and a deletion has `deleted`. With `many`, it stays until the user ends it.
 /** @typedef {{ place: object, text: string, before?: object, after?: object, deleted?: object[], many?: boolean }} Change */
@@ -14,7 +18,31 @@ const KEPT_LIMIT = 5; // It holds for single changes, and again for deletions of
 let changes = [];
 let redraw = () => {};
 
-listen(window, { beforeunload: (event) => changes.some(({ many }) => many) && event.preventDefault() });
+/** @returns {boolean} */
+export const keepsDeletions = () => changes.some(({ many }) => many);
+
+listen(window, { beforeunload: (event) => keepsDeletions() && event.preventDefault() });
+
+/** @param {object} value @returns {number} */
+const keyBytes = ({ S, B, N }) => S ? sizeOf(S) : B ? atob(B).length : N ? 1 + Math.ceil(N.replace(/^[-0.]+|\.|0+$/g, "").length / 2) : 0;
+
+// Why an undo could not turn `after` into `item` again, or "". An item that is older than an index may have a value that the
+// index's key now forbids.
+/** @param {object} described @param {object} item @param {object} [after] @returns {string} */
+export function whyIrreversible(described, item, after = {}) {
+  const changed = changedNames(item, after);
+  for (const { IndexName } of indexesOf(described)) {
+    for (const [role, limitBytes] of Object.entries(KEY_LIMITS_BYTES)) {
+      const keys = keysOf(described, IndexName).filter((key) => key.role === role && attribute(item, key.name));
+      const tooLong = keys.reduce((sum, { name }) => sum + keyBytes(item[name]), 0) > limitBytes;
+      const wrong = keys.find(({ name, type }) => changed.includes(name) && (tooLong || !item[name][type]));
+      if (!wrong) continue;
+      const size = wrong.type === "N" ? "" : ` of 1 to ${count(limitBytes)} bytes`;
+      return `The index ${IndexName} takes ${visible(wrong.name)} only as a ${TYPE_NAMES[wrong.type]} value${size}.`;
+    }
+  }
+  return sizeOf(JSON.stringify(item)) > BODY_LIMIT_BYTES - PUT_OVERHEAD_BYTES ? "Its JSON is above the console's limit of 4 MiB." : "";
+}
 
 /** @returns {void} */
 export function forgetChanges() {
@@ -44,17 +72,19 @@ async function takeBack(change, status, goesOn) {
     });
     return "The edit is undone.";
   }
-  const back = new Set();
+  const [back, refused] = [new Set(), new LeftOut((item) => keyInWords(place, item))];
   try {
-    await eachItem(deleted, goesOn, sameTable(place), async (item) => {
-      if (await putNew(place, item)) back.add(item);
+    await eachItem(deleted, goesOn, sameTable(place), refused, async (item) => {
+      if (await putNew({ ...place, intent: newId() }, item)) back.add(item);
       status.textContent = `Put back ${count(back.size)} of ${plural(deleted.length, "item")}.`;
     });
   } finally {
     change.deleted = deleted.filter((item) => !back.has(item));
-    change.text = `Put back ${count(back.size)} of ${plural(deleted.length, "item")}.`;
+    change.text = `Put back ${count(back.size)} of ${plural(deleted.length, "item")}.${refused.inWords("refused")}`;
   }
-  if (change.deleted.length > 0 && goesOn()) change.text += " The keys of the others exist again, so those items were left as they are.";
+  if (change.deleted.length > refused.size && goesOn()) {
+    change.text += " The keys of the others exist again, so those items were left as they are.";
+  }
   return change.text;
 }
 

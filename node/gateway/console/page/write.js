@@ -11,6 +11,9 @@ const UNKNOWN = "The change may or may not have been made. You can send it again
 const TOO_LATE = "This change was sent before, and its result is unknown. It is too late to repeat it safely, so nothing " +
   "was sent. Check the data first: the next try counts as a new change.";
 
+/** @returns {string} */
+export const newId = () => hex([...crypto.getRandomValues(new Uint8Array(16))]);
+
 const unsureWrites = () => new Map(recall("unsure"));
 
 function remember(digest, sent) {
@@ -28,16 +31,17 @@ export const sameTable = ({ TableName, TableId }) => async () => {
 };
 
 // `check` runs just before the change is sent, and may throw. It learns whether an earlier try may have been executed.
-export async function write(operation, parameters, check) {
+// Only a change with the same `intent` is a repetition. The user may delete an item, put it back, and delete it once more.
+export async function write(operation, parameters, check, intent = "") {
   const body = bodyOf(parameters);
-  const digest = hex(sha256(operation + body));
+  const digest = hex(sha256(intent + operation + body));
   const earlier = unsureWrites().get(digest);
   await check?.(Boolean(earlier));
   if (earlier && Math.abs(Date.now() - earlier.atMs) > REPEAT_MS) {
     remember(digest, null);
     throw new Error(TOO_LATE);
   }
-  const sent = earlier ?? { invocation: hex([...crypto.getRandomValues(new Uint8Array(16))]), atMs: Date.now() };
+  const sent = earlier ? { ...earlier, attempt: (earlier.attempt ?? 1) + 1 } : { invocation: newId(), atMs: Date.now(), attempt: 1 };
   remember(digest, sent);
   try {
     const answer = await send(operation, body, sent);

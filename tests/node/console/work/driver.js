@@ -1,8 +1,9 @@
 // Drives the browser for the steps of this folder. They judge the data by the command line, never by the page.
 import { execFileSync } from "node:child_process";
+import { readFileSync } from "node:fs";
 import { chromium } from "playwright-core";
 import { checkAccessibility } from "../axe.js";
-import { type } from "../person.js";
+import { choose, type } from "../person.js";
 
 const { CHROMIUM, CONSOLE, FASTPATH_BIN, FASTPATH_PICTURES } = process.env;
 export const MARKUP = "<img src=x onerror=alert(1)>\"'&amp;#?</td>é";
@@ -52,6 +53,25 @@ export async function signIn(line) {
   await press("Sign in");
 }
 
+export const byId = (items) => [...items].sort((a, b) => a.id.S.localeCompare(b.id.S));
+export const search = (table, ...filters) =>
+  visit("items", { table, filters: JSON.stringify(filters.map(([name, is, value = "", end]) => ({ name, is, type: "", value, end }))) });
+
+export async function download(format) {
+  await press("Download");
+  await choose(field("Format"), format);
+  await picture("download");
+  const [file] = await Promise.all([page.waitForEvent("download"), sees("#notice", "Downloaded"), press("Download")]);
+  await closed();
+  return readFileSync(await file.path(), "utf8");
+}
+
+export async function upload(text) {
+  await press("Upload");
+  const [chooser] = await Promise.all([page.waitForEvent("filechooser"), field("File").press("Space")]);
+  await chooser.setFiles({ name: "items", mimeType: "text/plain", buffer: Buffer.from(text) });
+}
+
 // Gives the page's next call of `operation` to `handle`.
 export async function intercept(operation, handle) {
   const handler = async (route) => {
@@ -63,7 +83,7 @@ export async function intercept(operation, handle) {
 }
 // Runs `act` after the page has made its checks, just before its write arrives.
 export const justBefore = (operation, act) => intercept(operation, (route) => {
-  act();
+  act(route);
   return route.continue();
 });
 export const loseAnswer = (operation) => intercept(operation, async (route) => {

@@ -3,30 +3,12 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { createServer, request } from "node:http";
 import { choose, type } from "../person.js";
-import { DIGITS, closed, column, control, fastpath, field, justBefore, loseAnswer, page, picture, press, put, refused, sees,
-  stored, visit } from "./driver.js";
+import { DIGITS, byId, closed, column, control, download, fastpath, field, justBefore, loseAnswer, page, picture, press, put, refused,
+  search, sees, stored, upload, visit } from "./driver.js";
 
 const sale = (i) => ({ id: { S: `c${i}` }, total: { N: `${10 * i}` }, code: { S: `${i}` }, status: { S: i % 3 ? "open" : "test" },
   address: { M: { city: { S: i % 2 ? "Bonn" : "Köln" } } }, tags: { SS: ["web"] }, seal: { B: "AP8=" } });
 const SALES = Array.from({ length: 20 }, (_, i) => sale(i));
-const byId = (items) => [...items].sort((a, b) => a.id.S.localeCompare(b.id.S));
-const search = (table, ...filters) =>
-  visit("items", { table, filters: JSON.stringify(filters.map(([name, is, value = "", end]) => ({ name, is, type: "", value, end }))) });
-
-async function download(format, notice = "Downloaded") {
-  await press("Download");
-  await choose(field("Format"), format);
-  await picture("download");
-  const [file] = await Promise.all([page.waitForEvent("download"), sees("#notice", notice), press("Download")]);
-  await closed();
-  return readFileSync(await file.path(), "utf8");
-}
-
-async function upload(text) {
-  await press("Upload");
-  const [chooser] = await Promise.all([page.waitForEvent("filechooser"), field("File").press("Space")]);
-  await chooser.setFiles({ name: "items", mimeType: "text/plain", buffer: Buffer.from(text) });
-}
 
 // The console names a refusal for a minute.
 function exceedBudget(table) {
@@ -81,12 +63,15 @@ export const matchSteps = {
     await press("c1");
     await type(field("Attributes"), '{"id": "c1", "n": {"N": "5"}}');
     await sees("dialog .warn", "n looks like DynamoDB JSON");
+    await press("Save");
+    await refused("n looks like DynamoDB JSON");
     await type(field("Attributes"), '{"id": {"S": "c1"}}');
     await field("DynamoDB JSON").check();
     assert.deepEqual(JSON.parse(await field("Attributes").inputValue()), { id: { S: "c1" } });
     await visit("partiql", { table: "sales" });
     await type(field("Parameters, one for each ?"), '[{"N": "5"}]');
-    await sees(".notes", "is a map here");
+    await press("Run");
+    await refused("is a map here");
     await visit("tables");
     await press("Create table");
     await type(field("Partition key"), "id:S");
@@ -122,14 +107,14 @@ export const matchSteps = {
     assert.deepEqual(numbers, Array.from({ length: 150 }, (_, n) => `${1850 + n}`));
     await control("Next").and(page.locator(":focus")).waitFor();
   },
-  async "a download loses nothing, or says what, and an upload replaces nothing"() {
+  async "a download loses nothing, and an upload replaces nothing"() {
     put("sales", { id: { S: "odd" }, total: { N: `-${DIGITS}` }, status: { S: '=1+1,"x"\n' } });
     await visit("items", { table: "sales" });
     const lines = await download("jsonl");
     await search("sales", ["total", "LT", "5"]);
-    const csv = await download("csv", /CSV does not keep .*tags/);
+    const csv = await download("csv");
     assert.deepEqual(csv.split("\r\n").sort(), ["", 'c0,"{""city"": ""Köln""}",0,AP8=,test,"<<""web"">>",0',
-      "id,address,code,seal,status,tags,total", `odd,,,,"'=1+1,""x""\n",,-${DIGITS}`]);
+      "id,address:JSON,code:S,seal:B,status:S,tags:JSON,total", `odd,,,,"'=1+1,""x""\n",,-${DIGITS}`]);
     fastpath("table create laptop --partition-key id:S");
     await visit("items", { table: "laptop" });
     await upload(lines);

@@ -10,6 +10,7 @@ import { pairSteps } from "./pairs.js";
 import { rightsSteps } from "./rights.js";
 import { searchSteps } from "./searches.js";
 import { tableSteps } from "./tables.js";
+import { undoSteps } from "./undo.js";
 
 after(() => browser.close());
 
@@ -20,7 +21,9 @@ test("the daily work", async () => {
   page.on("console", (message) => /Content Security Policy|Trusted/.test(message.text()) && wrong.push(message.text()));
   await signIn(readFileSync(process.env.FASTPATH_KEY_FILE, "utf8"));
   // A keyboard step asks to close the tab. After that, Playwright answers no call that a step intercepts.
-  const steps = { ...tableSteps, ...itemSteps, ...searchSteps, ...matchSteps, ...keyboardSteps, ...pairSteps, ...rightsSteps };
+  const steps = {
+    ...tableSteps, ...itemSteps, ...searchSteps, ...matchSteps, ...undoSteps, ...keyboardSteps, ...pairSteps, ...rightsSteps,
+  };
   for (const [name, step] of Object.entries(steps)) {
     console.log(name);
     await step().catch(async (error) => assert.fail(`${error.stack}\n${wrong}\n${(await page.innerText("body")).slice(0, 4000)}`));
