@@ -93,8 +93,7 @@ Exit BatchGet(Context& context, const BatchArguments& arguments) {
     if (!got->items[i].item) continue;
     JsonWriter json;
     json.BeginObject().Name("table").String(keys[i].table).Name("item");
-    PrintLine(
-        json.Item(*got->items[i].item, context.DialectFor(*got->items[i].item)).EndObject().text());
+    PrintLine(json.Item(*got->items[i].item, context.output_dialect()).EndObject().text());
   }
   for (const BatchLeft& left : got->unprocessed) {
     PrintWhy("unprocessed", (*lines)[left.index], left.why);

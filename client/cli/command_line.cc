@@ -21,8 +21,9 @@ namespace {
 
 constexpr char kMainFooter[] =
     R"(Items are JSON: strings, numbers (all digits are kept), true, false, null, lists
-and objects. --typed reads and writes DynamoDB's JSON ({"S":"x"}, {"N":"1"}, {"B":"base64"},
-{"SS":["a"]}), which also has binary values and sets.
+and objects. Sets are written <<1, 2>>, and bytes b64"AP8=". --json prints strict JSON, in which
+they become lists and strings. --typed reads and writes DynamoDB's JSON ({"S":"x"}, {"N":"1"},
+{"B":"base64"}, {"SS":["a"]}).
 
 --profile NAME chooses a cluster. It reads ~/.config/fastpath/NAME, which has lines like
 FASTPATH_ENDPOINTS=db1:7400, FASTPATH_TLS_CA=ca.crt and FASTPATH_KEY_FILE=reader.key.

@@ -10,11 +10,9 @@
 #include <map>
 #include <vector>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "absl/strings/str_replace.h"
 #include "client/cli/endpoints.h"
 #include "client/formats/encoding.h"
 #include "partition/model/printable.h"
@@ -99,24 +97,6 @@ std::string Context::place() const {
   return profile.empty() ? absl::StrJoin(endpoints, ",") : profile;
 }
 
-Dialect Context::DialectFor(const Item& item) const {
-  const std::string lossy = typed || warned_of_loss ? "" : Lossy(item);
-  if (lossy.empty()) return dialect();
-  warned_of_loss = true;
-  PrintWarning(absl::StrCat("\"", lossy,
-                            "\" holds a set or a binary value, which plain JSON shows as a list or "
-                            "string. To write it back unchanged, use --typed in both commands"));
-  return dialect();
-}
-
-std::string WordForShell(const std::string& word) {
-  const auto plain = [](char c) {
-    return absl::ascii_isalnum(c) || absl::StrContains("_-.,/:", c);
-  };
-  if (!word.empty() && std::ranges::all_of(word, plain)) return word;
-  return absl::StrCat("'", absl::StrReplaceAll(word, {{"'", "'\\''"}}), "'");
-}
-
 uint64_t NowSeconds() {
   const auto now = std::chrono::system_clock::now().time_since_epoch();
   return static_cast<uint64_t>(std::chrono::duration_cast<std::chrono::seconds>(now).count());
@@ -184,7 +164,7 @@ void AddReasons(const Context& context, const std::vector<CancellationReason>& r
   for (const CancellationReason& reason : reasons) {
     json.BeginObject().Name("code").String(ReasonName(reason.code));
     if (!reason.message.empty()) json.Name("message").String(reason.message);
-    if (reason.item) json.Name("item").Item(*reason.item, context.DialectFor(*reason.item));
+    if (reason.item) json.Name("item").Item(*reason.item, context.output_dialect());
     json.EndObject();
   }
   json.EndArray();
@@ -199,8 +179,7 @@ void PrintReasons(const Context& context, const std::vector<CancellationReason>&
     if (!reason.message.empty()) absl::StrAppend(&line, ": ", reason.message);
     if (reason.item) {
       JsonWriter json;
-      absl::StrAppend(&line, ": it is ",
-                      json.Item(*reason.item, context.DialectFor(*reason.item)).text());
+      absl::StrAppend(&line, ": it is ", json.Item(*reason.item, context.output_dialect()).text());
     }
     PrintNote(line);
   }
@@ -216,7 +195,7 @@ Exit Report(const Context& context, const Failure& failure) {
     json.Name("outcome").String(OutcomeName(failure.outcome));
     json.Name("code").String(api::Code_Name(failure.code));
     json.Name("message").String(failure.message);
-    if (failure.item) json.Name("item").Item(*failure.item, context.DialectFor(*failure.item));
+    if (failure.item) json.Name("item").Item(*failure.item, context.output_dialect());
     if (!failure.reasons.empty()) AddReasons(context, failure.reasons, json);
     json.EndObject();
     PrintLine(json.text());
@@ -226,7 +205,7 @@ Exit Report(const Context& context, const Failure& failure) {
                           failure.message));
   if (failure.item && !context.json) {
     JsonWriter json(2);
-    json.Item(*failure.item, context.DialectFor(*failure.item));
+    json.Item(*failure.item, context.output_dialect());
     WriteRaw(stderr, absl::StrCat("the item is ", model::Printable(json.text(), "\n"), "\n"));
   }
   if (!context.json) PrintReasons(context, failure.reasons);

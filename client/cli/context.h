@@ -10,12 +10,13 @@
 
 #include "client/client.h"
 #include "client/formats/json.h"
+#include "partition/model/shell_word.h"
 
 namespace fastpath::client::cli {
 
 using model::Dialect;
 using model::JsonWriter;
-using model::Lossy;
+using model::WordForShell;
 
 enum Exit : int {
   kOk = 0,
@@ -48,12 +49,11 @@ struct Context {
   bool background = false;                // See Options. Set it before the first use of the client.
 
   mutable std::optional<Failure> reported;  // The last one of Report.
-  mutable bool warned_of_loss = false;
 
   std::string place() const;  // The cluster, for people: its profile or its endpoints.
-  // For printing this item. It warns once if plain JSON loses something of an item.
-  Dialect DialectFor(const Item& item) const;
-  Dialect dialect() const { return typed ? Dialect::kTyped : Dialect::kPlain; }
+  Dialect dialect() const { return typed ? Dialect::kTyped : Dialect::kExact; }
+  // The output of --json must be JSON.
+  Dialect output_dialect() const { return json && !typed ? Dialect::kPlain : dialect(); }
   std::chrono::milliseconds timeout() const {
     return std::chrono::milliseconds(static_cast<int64_t>(timeout_s * 1000));
   }
@@ -83,8 +83,6 @@ Exit Written(Exit exit);
 // Prints aligned columns. The first row is the header.
 void PrintColumns(std::vector<std::vector<std::string>> rows);
 
-// In quotes, unless a shell takes it as it is.
-std::string WordForShell(const std::string& word);
 inline constexpr char kClientPortAdvice[] =
     "`fastpath` needs a node's client port as HOST:PORT, which is 7400 by default";
 

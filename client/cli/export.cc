@@ -32,7 +32,7 @@ namespace {
 struct ExportArguments {
   std::string table;
   std::string file = "-";
-  std::string format = "json";
+  std::string format;  // Empty until the file's name has chosen it.
   bool quiet = false;
   BackupArguments archive;         // Its `path`, `at` and `cluster`.
   std::optional<ChosenPast> past;  // Nothing: the present is exported.
@@ -68,7 +68,7 @@ class Exporter {
       const std::optional<api::Table> table = Describe(context_, arguments_.table, exit);
       if (!table) return exit;
       if (arguments_.format == "csv") {
-        csv_.emplace(ItemColumns(*table, nullptr, {}),
+        csv_.emplace(*table, ItemColumns(*table, nullptr, {}),
                      [this](const std::string& line) { return WriteLine(line); });
       }
     }
@@ -126,14 +126,6 @@ class Exporter {
   }
 
   Exit WriteItem(const Item& item) {
-    std::string lossy = context_.typed || csv_ ? "" : Lossy(item);
-    if (!lossy.empty()) {
-      progress_.Clear();
-      PrintError(absl::StrCat("attribute \"", lossy,
-                              "\" holds a binary value or a set, which plain JSON cannot give "
-                              "back: use --typed"));
-      return kRefused;
-    }
     const absl::Status written =
         csv_ ? csv_->Add(item) : WriteLine(JsonWriter().Item(item, context_.dialect()).Take());
     if (!written.ok()) return WriteFailed(written);
@@ -198,18 +190,22 @@ Exit ChooseExportedPast(const Context& context, ExportArguments& arguments) {
   return exit;
 }
 
-void WarnOfFileName(const ExportArguments& arguments) {
+// A file's name must not promise a format that it does not get.
+Exit ChooseExportFormat(ExportArguments& arguments) {
+  const auto named = [&](const char* suffix) {
+    return absl::EndsWithIgnoreCase(arguments.file, suffix);
+  };
+  if (arguments.format.empty()) arguments.format = named(".csv") ? "csv" : "json";
+  if (arguments.format == "dynamodb") return kOk;
   for (const char* suffix :
-       {".csv", ".tsv", ".xlsx", ".parquet", ".gz", ".zip", ".zst", ".json", ".jsonl"}) {
-    const bool json = absl::StartsWith(suffix, ".json");
-    if (!absl::EndsWithIgnoreCase(arguments.file, suffix) ||
-        (json ? arguments.format != "csv" : suffix == "." + arguments.format)) {
-      continue;
-    }
-    PrintWarning(
-        absl::StrCat("despite its name, ", arguments.file, " gets uncompressed ", arguments.format,
-                     arguments.format == "csv" ? "" : ". For a spreadsheet, add --format csv"));
+       {".tsv", ".xls", ".xlsx", ".parquet", ".gz", ".zip", ".zst", ".xz", ".bz2"}) {
+    if (!named(suffix)) continue;
+    PrintError(absl::StrCat(
+        "export writes no ", suffix,
+        " files. Name a .json or .csv file, or pipe its output into a program such as gzip"));
+    return kUsage;
   }
+  return kOk;
 }
 
 // It follows no link that has this name. It has the permissions of the file that it will replace.
@@ -233,7 +229,6 @@ Exit Export(Context& context, const ExportArguments& arguments) {
     PrintError("--format csv cannot be combined with --at");
     return kUsage;
   }
-  WarnOfFileName(arguments);
   if (backup::IsS3Name(arguments.file)) return ExportToObject(context, arguments);
   if (const absl::Status known = backup::CheckScheme(arguments.file); !known.ok())
     return BackupFailed(known);
@@ -280,9 +275,9 @@ void AddExport(CLI::App& app, Context& context, Exit& exit) {
   command
       ->add_option(
           "--format", arguments->format,
-          "json or csv: one file; dynamodb: a folder as from an export to S3, of one moment")
-      ->transform(CLI::IsMember({"json", "csv", "dynamodb"}, CLI::ignore_case))
-      ->capture_default_str();
+          "json or csv: one file; dynamodb: a folder as from an export to S3, of one moment "
+          "(default: csv for FILE.csv, otherwise json)")
+      ->transform(CLI::IsMember({"json", "csv", "dynamodb"}, CLI::ignore_case));
   command->add_flag("--quiet", arguments->quiet, "No progress, no summary");
   AddTimeOptions(*command, arguments->archive);
   CLI::Option* archive =
@@ -292,10 +287,14 @@ void AddExport(CLI::App& app, Context& context, Exit& exit) {
           ->needs("--at");
   command->get_option("--at")->needs(archive);
   command->footer(
-      "For an exact copy, add --typed: plain JSON shows sets as lists, and bytes as strings.\n"
-      "CSV has no types, so export prints the --types that an import of the file needs.");
+      "`import` reads each format back exactly. For other programs' JSON parsers, add --typed:\n"
+      "without it, sets are written <<1, 2>>, and bytes b64\"AP8=\".\n"
+      "In CSV, a heading gets a type where the cells leave doubt, as in zip:S. A string that a\n"
+      "spreadsheet would run as a formula gets an apostrophe in front, which `import` removes.");
   command->callback([&, arguments] {
-    exit = arguments->archive.at.empty() ? kOk : ChooseExportedPast(context, *arguments);
+    exit = ChooseExportFormat(*arguments);
+    if (exit == kOk && !arguments->archive.at.empty())
+      exit = ChooseExportedPast(context, *arguments);
     if (exit == kOk) exit = Export(context, *arguments);
   });
 }

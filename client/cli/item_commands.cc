@@ -9,6 +9,7 @@
 #include "client/cli/region_hazards.h"
 #include "client/cli/surprises.h"
 #include "client/cli/where.h"
+#include "client/cli/where_check.h"
 
 namespace fastpath::client::cli {
 namespace {
@@ -33,12 +34,12 @@ Exit PrintWritten(const Context& context, const Result<WriteAnswer>& result, boo
   if (context.json) {
     JsonWriter json;
     json.BeginObject().Name("version").Number(result->version);
-    if (result->item) json.Name("item").Item(*result->item, context.DialectFor(*result->item));
+    if (result->item) json.Name("item").Item(*result->item, context.output_dialect());
     if (result->capacity) json.Name("write_units").Number(result->capacity->write_units());
     PrintLine(json.EndObject().text());
   } else if (result->item) {
     JsonWriter json(2);
-    PrintLine(json.Item(*result->item, context.DialectFor(*result->item)).text());
+    PrintLine(json.Item(*result->item, context.output_dialect()).text());
   } else if (wants_item) {
     PrintLine("null");
   } else {
@@ -128,6 +129,7 @@ Exit Put(Context& context, const ItemArguments& arguments) {
   if (arguments.ttl_s > 0 && !SetExpiry(context, arguments, *item, exit)) return exit;
   std::optional<Expressions> parsed = ParseForOneItem(context, arguments, exit);
   if (!parsed) return exit;
+  if (!CheckWhereOfPut(context, arguments.table, *item, arguments.where)) return kRefused;
   bool old = arguments.returns == "old";
   const Result<WriteAnswer> written =
       context.client().Put(arguments.table, *item, OptionsOf(parsed->condition, arguments)).Wait();
@@ -155,13 +157,13 @@ Exit Get(Context& context, const ItemArguments& arguments) {
     json.BeginObject().Name("found").Bool(got->item.has_value());
     if (got->item) {
       json.Name("version").Number(got->version);
-      json.Name("item").Item(*got->item, context.DialectFor(*got->item));
+      json.Name("item").Item(*got->item, context.output_dialect());
     }
     if (got->capacity) json.Name("read_units").Raw(ReadUnits(*got->capacity));
     PrintLine(json.EndObject().text());
   } else if (got->item) {
     JsonWriter json(2);
-    PrintLine(json.Item(*got->item, context.DialectFor(*got->item)).text());
+    PrintLine(json.Item(*got->item, context.output_dialect()).text());
   } else {
     PrintError("there is no such item");
   }
@@ -178,6 +180,7 @@ Exit Delete(Context& context, const ItemArguments& arguments) {
   if (!key) return exit;
   std::optional<Expressions> parsed = ParseForOneItem(context, arguments, exit);
   if (!parsed) return exit;
+  if (!CheckWhereOfKey(context, *key, arguments.where)) return kRefused;
   bool old = arguments.returns == "old";
   return PrintWritten(
       context, context.client().Delete(*key, OptionsOf(parsed->condition, arguments)).Wait(), old);
@@ -190,6 +193,7 @@ Exit Change(Context& context, const ItemArguments& arguments) {
   if (!parsed) return exit;
   std::optional<Key> key = ReadKey(context, arguments.table, arguments.key, exit);
   if (!key) return exit;
+  if (!CheckWhereOfKey(context, *key, arguments.where)) return kRefused;
   UpdateOptions options(parsed->condition);
   options.ReturnItemOnFailure(parsed->condition.present()).ReturnCapacity(arguments.capacity);
   const std::map<std::string, api::ReturnValues> names = {{"none", api::NONE},

@@ -67,15 +67,12 @@ void ColumnsOutput::FlushIfOld() {
   if (std::chrono::steady_clock::now() - held_since_ >= kBlockAgeLimit) Flush();
 }
 
-// A string is bare unless it could be taken for another value. Sets and bytes show their type.
+// A string is bare unless it could be taken for another value.
 std::string ColumnsOutput::CellOf(const Value& value) {
   const bool bare = value.is(model::Type::kString) && !value.text().empty() &&
                     formats::WithoutBlanks(value.text()) == value.text() &&
-                    !formats::JsonParser().ParseValue(value.text(), Dialect::kPlain).ok();
-  const bool typed = !Lossy(Item({{"value", value}})).empty();
-  std::string cell =
-      bare ? value.text()
-           : JsonWriter().Value(value, typed ? Dialect::kTyped : Dialect::kPlain).Take();
+                    !formats::JsonParser().ParseValue(value.text(), Dialect::kExact).ok();
+  std::string cell = bare ? value.text() : JsonWriter().Value(value, Dialect::kExact).Take();
   if (cell.size() <= kCellLimitBytes || value.is(model::Type::kNumber)) return cell;
   size_t end = kCellLimitBytes - 3;
   while ((cell[end] & 0xc0) == 0x80) --end;  // Within a character.
@@ -89,8 +86,7 @@ void ColumnsOutput::Flush() {
   std::vector<std::vector<std::string>> rows = {columns_.Names()};
   for (const Item& item : held_) {
     if (columns_.size() > kShownColumnsLimit) {
-      const Dialect dialect = Lossy(item).empty() ? Dialect::kPlain : Dialect::kTyped;
-      PrintLine(JsonWriter().Item(item, dialect).text());
+      PrintLine(JsonWriter().Item(item, Dialect::kExact).text());
       continue;
     }
     std::vector<std::string>& row = rows.emplace_back();
@@ -108,30 +104,30 @@ void ColumnsOutput::Finish() {
   if (cut_) PrintNote("long values are cut; --format json shows them whole");
 }
 
-absl::Status CsvOutput::Begin() {
-  if (writer_) return absl::OkStatus();
-  return write_(writer_.emplace(columns_.Names()).Header());
-}
-
-absl::Status CsvOutput::WriteRow(const Item& item) {
-  const absl::Status begun = Begin();
-  return begun.ok() ? write_(writer_->Row(columns_.ValuesOf(item))) : begun;
-}
-
 absl::Status CsvOutput::Add(const Item& item) {
-  if (columns_.chosen()) return WriteRow(item);
   columns_.See(item);
-  if (columns_.size() <= kCsvColumnsLimit) return waiting_.Add(item);
-  return absl::InvalidArgumentError(absl::StrCat("the items have over ", kCsvColumnsLimit,
-                                                 " attributes: choose some by item scan --fields"));
+  if (columns_.size() > kCsvColumnsLimit) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("the items have over ", kCsvColumnsLimit,
+                     " attributes: choose some by item scan --fields"));
+  }
+  if (!columns_.chosen()) {
+    for (const auto& [name, value] : item) writer_.See(name, value);
+    return waiting_.Add(item);
+  }
+  const std::vector<std::string> names = columns_.Names();
+  const std::vector<const Value*> values = columns_.ValuesOf(item);
+  for (size_t i = 0; i < names.size(); ++i) {
+    if (values[i] != nullptr) writer_.See(names[i], *values[i]);
+  }
+  return waiting_.Add(item);
 }
 
 absl::Status CsvOutput::Finish() {
-  absl::Status status = Begin();
-  if (status.ok()) status = waiting_.Read([this](const Item& item) { return WriteRow(item); });
-  if (!status.ok()) return status;
-  for (const std::string& loss : writer_->Losses()) PrintWarning(loss);
-  return status;
+  const absl::Status begun = write_(writer_.Header(columns_.Names()));
+  if (!begun.ok()) return begun;
+  return waiting_.Read(
+      [this](const Item& item) { return write_(writer_.Row(columns_.ValuesOf(item))); });
 }
 
 }  // namespace fastpath::client::cli

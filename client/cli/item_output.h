@@ -4,7 +4,6 @@
 
 #include <chrono>
 #include <functional>
-#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -56,24 +55,21 @@ class ColumnsOutput {
   bool cut_ = false;
 };
 
-// Unless the columns are chosen, the items wait in a temporary file until all names are known.
+// The items wait in a temporary file until all names and types are known.
 class CsvOutput {
  public:
   using WriteLine = std::function<absl::Status(const std::string&)>;  // Without its end.
-  CsvOutput(ItemColumns columns, WriteLine write)
-      : columns_(std::move(columns)), write_(std::move(write)) {}
+  CsvOutput(const api::Table& table, ItemColumns columns, WriteLine write)
+      : columns_(std::move(columns)), write_(std::move(write)), writer_(table) {}
 
   absl::Status Add(const Item& item);
-  absl::Status Finish();  // Also warns of losses.
+  absl::Status Finish();
 
  private:
-  absl::Status Begin();
-  absl::Status WriteRow(const Item& item);
-
   ItemColumns columns_;
   WriteLine write_;
   ItemSpool waiting_;
-  std::optional<formats::CsvWriter> writer_;
+  formats::CsvWriter writer_;
 };
 
 }  // namespace fastpath::client::cli

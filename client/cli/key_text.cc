@@ -14,7 +14,7 @@ namespace fastpath::client::cli {
 namespace {
 
 // The last three are mistakes for JSON's quote. Taken as they stand, they would name another item.
-constexpr std::string_view kJsonBeginnings[] = {"{", "[", "\"", "'", "\u201c", "\u2018"};
+constexpr std::string_view kJsonBeginnings[] = {"{", "[", "\"", "b64\"", "'", "\u201c", "\u2018"};
 
 model::Type ValueTypeOf(const api::KeyAttribute& key) {
   if (key.type() == api::N) return model::Type::kNumber;
@@ -24,7 +24,8 @@ model::Type ValueTypeOf(const api::KeyAttribute& key) {
 absl::Status NotOfKeysType(const api::KeyAttribute& key, const std::string& text) {
   if (key.type() == api::B) {
     return absl::InvalidArgumentError(absl::StrCat(
-        "the key \"", key.name(), "\" is binary, so write it as {\"B\":\"base64\"}, with --typed"));
+        "the key \"", key.name(),
+        "\" is binary, so write it as 'b64\"AP8=\"', or with --typed as '{\"B\":\"AP8=\"}'"));
   }
   const char* type = key.type() == api::N ? "a number" : "a string";
   return absl::InvalidArgumentError(
@@ -91,11 +92,9 @@ void PrintSortKeyIsMissing(const api::Table& schema, const Value& partition, boo
   Item example;
   example.Set(schema.partition_key().name(), partition);
   example.Set(sort.name(), SampleOfKey(sort));
-  const bool binary = sort.type() == api::B;
   PrintError(absl::StrCat("--key: a key of \"", schema.name(), "\" also needs the sort key \"",
                           sort.name(), "\", as in ",
-                          KeyForShell(example, typed || binary ? Dialect::kTyped : Dialect::kPlain),
-                          binary && !typed ? ", with --typed" : ""));
+                          KeyForShell(example, typed ? Dialect::kTyped : Dialect::kExact)));
 }
 
 std::optional<Key> KeyOfObject(Context& context, const std::string& table, const Value& object,
@@ -149,7 +148,7 @@ std::optional<Key> ParseJsonKey(Context& context, const std::string& table, cons
       value = item.status();
     }
   } else {
-    value = parser.ParseValue(text, Dialect::kPlain);
+    value = parser.ParseValue(text, Dialect::kExact);
   }
   if (!value.ok()) {
     PrintError(absl::StrCat("--key: ", value.status().message()));

@@ -14,6 +14,7 @@
 #include "client/cli/schema.h"
 #include "client/cli/surprises.h"
 #include "client/cli/where.h"
+#include "client/cli/where_check.h"
 #include "client/pages.h"
 #include "partition/expression/evaluate.h"
 #include "partition/expression/path.h"
@@ -184,7 +185,7 @@ class Printer {
     if (arguments_.count || context_.json) return;
     ItemColumns columns(table_, index_, fields_);
     if (arguments_.format == "csv") {
-      csv_.emplace(std::move(columns), [](const std::string& line) {
+      csv_.emplace(table_, std::move(columns), [](const std::string& line) {
         PrintLine(line);
         return absl::OkStatus();
       });
@@ -223,16 +224,13 @@ class Printer {
     if (columns_) {
       columns_->Add(item);
     } else {
-      PrintLine(JsonWriter().Item(item, context_.DialectFor(item)).text());
+      PrintLine(JsonWriter().Item(item, context_.output_dialect()).text());
     }
     return absl::OkStatus();
   }
 
   void WarnOfResult() {
-    if (scanned_ > 0 && !arguments_.where.empty()) {
-      WarnOfWhere(context_, table_.name(), (Condition(filter_) && Condition(of_keys_)).proto(),
-                  count_ > 0);
-    } else if (scanned_ > 0 && count_ == 0) {
+    if (scanned_ > 0 && count_ == 0 && arguments_.where.empty()) {
       WarnOfComparedTypes(context_, table_.name(), filter_.proto());
     }
     if (count_ == 0 || arguments_.count) return;
@@ -261,20 +259,18 @@ class Printer {
   }
 
   void PrintMore(const Item& key) const {
-    const bool typed = context_.typed || !Lossy(key).empty();
-    PrintNote(absl::StrCat("more: ", typed && !context_.typed ? "--typed " : "", "--start-after ",
-                           KeyForShell(key, typed ? Dialect::kTyped : Dialect::kPlain)));
+    PrintNote("more: --start-after " + KeyForShell(key, context_.dialect()));
   }
 
   void PrintPage(const Page& page) {
     JsonWriter json;
     json.BeginObject().Name("items").BeginArray();
-    for (const Item& item : page.items) json.Item(item, context_.DialectFor(item));
+    for (const Item& item : page.items) json.Item(item, context_.output_dialect());
     json.EndArray().Name("count").Number(page.count);
     json.Name("scanned_count").Number(page.scanned_count);
     if (page.last_key) {
       const Item key = StartItem(*page.last_key);
-      json.Name("last_key").Item(key, context_.DialectFor(key));
+      json.Name("last_key").Item(key, context_.output_dialect());
     }
     if (page.capacity) {
       json.Name("read_units").Raw(ReadUnits(*page.capacity));
@@ -439,6 +435,7 @@ Exit Query(Context& context, const PageArguments& arguments) {
   if (!arguments.key_condition.empty()) keys = std::move(text);
   const KeyConditions queries = PlanQueries(arguments, schema, *keys, *where);
   if (!queries) return kUsage;
+  WhereCheck check(*where);
   Conjuncts of_keys = TakeTestsOfKeys(*where, schema);
   expressions.condition = std::move(expressions.condition) && ConditionOf(*std::move(where));
   QueryOptions options;
@@ -446,6 +443,16 @@ Exit Query(Context& context, const PageArguments& arguments) {
     options.SortPrefix(std::vector<Literal>(prefix->begin(), prefix->end()));
   }
   if (!FillOptions(context, arguments, *table, std::move(expressions), options, exit)) return exit;
+  const auto reads = [&](const Condition& filter, uint32_t limit) {
+    std::vector<Pages> all;
+    for (const KeyCondition& query : *queries) {
+      QueryOptions probe = ProbeOptions(options, index, filter, limit);
+      probe.sort = query.sort;
+      all.emplace_back(context.client(), arguments.table, query.partition, std::move(probe));
+    }
+    return all;
+  };
+  if (exit = check.Examine(context, *table, schema, reads); exit != kOk) return exit;
   options.Reverse(arguments.reverse);
   Printer printer(context, arguments, *table, std::move(of_keys), options);
   Reader reader(context, arguments, printer);
@@ -465,9 +472,17 @@ Exit Scan(Context& context, const PageArguments& arguments) {
   Expressions expressions;
   if (!ParseRead(context, *table, nullptr, "", /*query=*/false, arguments, expressions))
     return kUsage;
+  WhereCheck check(*where);
   expressions.condition = std::move(expressions.condition) && ConditionOf(*std::move(where));
   ScanOptions options;
   if (!FillOptions(context, arguments, *table, std::move(expressions), options, exit)) return exit;
+  const api::Index* index = model::FindIndex(*table, arguments.index);
+  const auto reads = [&](const Condition& filter, uint32_t limit) {
+    return std::vector{
+        Pages(context.client(), arguments.table, ProbeOptions(options, index, filter, limit))};
+  };
+  if (exit = check.Examine(context, *table, model::KeySchemaOf(*table, index), reads); exit != kOk)
+    return exit;
   Printer printer(context, arguments, *table, {}, options);
   Reader reader(context, arguments, printer);
   for (uint32_t segment = 0; segment < arguments.segments; ++segment) {
@@ -545,8 +560,9 @@ void AddSort(CLI::App* command, PageArguments& arguments, CLI::Option* partition
 constexpr char kOutput[] =
     "--where has = <> < <= > >= BETWEEN IN AND OR NOT, IS [NOT] MISSING, begins_with(a, 'x'),\n"
     "contains(a, 'x') and size(a). Strings have single quotes, and odd names double quotes.\n"
+    "A name that no examined item has is refused, unless IS [NOT] MISSING tests it.\n"
     "With --json, each page is an object with items, count, scanned_count, and last_key if there\n"
-    "is more. CSV puts an apostrophe before a string that a spreadsheet would run as a formula.";
+    "is more. CSV is as from `export`.";
 
 }  // namespace
 

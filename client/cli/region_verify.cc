@@ -81,7 +81,7 @@ void PrintRegionFindingsJson(const Context& context, const api::Table& table,
   for (const std::string& setting : found.settings) json.String(setting);
   json.EndArray().Name("differences").BeginArray();
   for (const auto& [key, region, problem] : found.listed) {
-    json.BeginObject().Name("key").Item(KeyItem(table, key), context.dialect());
+    json.BeginObject().Name("key").Item(KeyItem(table, key), context.output_dialect());
     json.Name("region").String(region).Name("problem").String(problem).EndObject();
   }
   PrintLine(json.EndArray().EndObject().text());
@@ -101,7 +101,8 @@ void PrintRegionFindings(const Context& context, const api::Table& table,
   PrintLine(line);
   for (const std::string& setting : found.settings) PrintLine("  " + setting);
   for (const auto& [key, region, problem] : found.listed) {
-    PrintLine(absl::StrCat("  ", JsonWriter().Item(KeyItem(table, key), context.dialect()).Take(),
+    PrintLine(absl::StrCat("  ",
+                           JsonWriter().Item(KeyItem(table, key), context.output_dialect()).Take(),
                            " in ", region, ": ", problem));
   }
   if (const uint64_t rest = found.different - found.listed.size(); rest > 0) {

@@ -151,11 +151,9 @@ class Tail {
     json.BeginObject().Name("time").String(StampText(record.time()));
     json.Name("kind").String(api::StreamRecord::Kind_Name(record.kind));
     const Item key = KeyItem(table_, record.key);
-    json.Name("key").Item(key, context_.DialectFor(key));
-    if (record.old_item)
-      json.Name("old").Item(*record.old_item, context_.DialectFor(*record.old_item));
-    if (record.new_item)
-      json.Name("new").Item(*record.new_item, context_.DialectFor(*record.new_item));
+    json.Name("key").Item(key, context_.output_dialect());
+    if (record.old_item) json.Name("old").Item(*record.old_item, context_.output_dialect());
+    if (record.new_item) json.Name("new").Item(*record.new_item, context_.output_dialect());
     json.Name("cause").String(absl::AsciiStrToLower(api::StreamRecord::Cause_Name(record.cause)));
     if (!record.source.empty()) json.Name("source").String(record.source);
     if (!record.transaction.empty())

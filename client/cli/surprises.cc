@@ -10,7 +10,6 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/cli/where.h"
-#include "client/usage/guess.h"
 #include "client/usage/usage.h"
 #include "partition/expression/path.h"
 #include "partition/expression/rules.h"
@@ -238,36 +237,6 @@ bool HasTwin(const Value& value) {
   return model::Number::Parse(value.text()).ok() || IsOneOf(value.text(), {"true", "false"});
 }
 
-bool AreTwins(const Value& one, const Value& other) {
-  const bool first = one.is(model::Type::kString);
-  const Value& string = first ? one : other;
-  const Value& bare = first ? other : one;
-  if (!string.is(model::Type::kString)) return false;
-  if (bare.is(model::Type::kBool))
-    return IsOneOf(string.text(), {bare.boolean() ? "true" : "false"});
-  if (!bare.is(model::Type::kNumber)) return false;
-  const auto number = model::Number::Parse(string.text());
-  return number.ok() && number->ToString() == bare.number().ToString();
-}
-
-// A name in the item that resembles the first step of the path that the item lacks, or "".
-std::string SimilarNameIn(const Item& item, const api::Path& path) {
-  const Item* members = &item;
-  api::Path walked;
-  for (const api::Step& step : path.steps()) {
-    *walked.add_steps() = step;
-    if (const Value* value = expression::FindPath(walked, item)) {
-      members = value->is(model::Type::kMap) ? &value->map() : nullptr;
-      continue;
-    }
-    if (members == nullptr || !step.has_name()) return "";
-    std::vector<std::string> names;
-    for (const auto& [name, value] : *members) names.emplace_back(name);
-    return usage::Nearest(step.name(), names);
-  }
-  return "";
-}
-
 std::vector<Item> FirstItemsOf(Context& context, const std::string& table) {
   Result<Page> page =
       context.client()
@@ -353,63 +322,6 @@ void WarnOfComparedTypes(Context& context, const std::string& table, const api::
     WarnOfOtherType(context, table, left->path(), value->type(),
                     "Only a string has quotes: --where \"zip = '53111' AND total = 5\"");
   }
-}
-
-void WarnOfWhere(Context& context, const std::string& table, const api::Condition& where,
-                 bool found) {
-  const std::vector<ValueTest> tests = ValueTestsOf(where);
-  if (tests.empty() || (found && std::ranges::none_of(tests, &ValueTest::excludes))) return;
-  WarnOfComparedTypes(context, table, where);
-  MistakenTests mistaken(where);
-  for (const Item& item : FirstItemsOf(context, table)) mistaken.See(item);
-  const std::string misspelling = mistaken.Misspelling(/*only_excluding=*/found);
-  if (!misspelling.empty()) PrintWarning("the first items lack " + misspelling);
-}
-
-MistakenTests::MistakenTests(const api::Condition& condition) {
-  std::set<std::string> optional;  // The writer knows that an item may lack these.
-  for (const api::Condition* test : TestsOf(condition)) {
-    if (test->has_exists()) optional.insert(DottedPath(test->exists()));
-    if (test->has_not_exists()) optional.insert(DottedPath(test->not_exists()));
-  }
-  for (const ValueTest& test : ValueTestsOf(condition))
-    watched_.push_back({test, optional.contains(DottedPath(test.path)), "", ""});
-}
-
-void MistakenTests::See(const Item& item) {
-  for (Watched& each : watched_) {
-    const Value* value = expression::FindPath(each.test.path, item);
-    each.seen = each.seen || value != nullptr;
-    if (!each.seen && each.similar.empty()) each.similar = SimilarNameIn(item, each.test.path);
-    if (value != nullptr && each.test.excludes && AreTwins(*value, each.test.value))
-      each.twin = JsonWriter().Value(*value, Dialect::kPlain).Take();
-  }
-}
-
-std::string MistakenTests::ExcludedTwin() const {
-  for (const Watched& each : watched_) {
-    if (each.twin.empty()) continue;
-    return absl::StrCat(DottedPath(each.test.path), " = ", each.twin, ", which is not ",
-                        JsonWriter().Value(each.test.value, Dialect::kPlain).text(),
-                        ". A string has single quotes, and a number or Boolean has none");
-  }
-  return "";
-}
-
-std::string MistakenTests::Misspelling(bool only_excluding) const {
-  for (const Watched& each : watched_) {
-    if (each.seen || each.similar.empty() || (only_excluding && !each.test.excludes)) continue;
-    return absl::StrCat(DottedPath(each.test.path), ". Did you mean `", each.similar, "`?");
-  }
-  return "";
-}
-
-std::set<std::string> MistakenTests::UnseenInnerPaths() const {
-  std::set<std::string> paths;
-  for (const Watched& each : watched_) {
-    if (!each.seen && each.test.path.steps_size() > 1) paths.insert(DottedPath(each.test.path));
-  }
-  return paths;
 }
 
 }  // namespace fastpath::client::cli

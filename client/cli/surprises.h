@@ -31,33 +31,5 @@ void WarnOfOtherType(Context& context, const std::string& table, const api::Path
                      model::Type wanted, std::string_view advice);
 // After a search that found nothing: does so for values like 5 and "5" in the filter.
 void WarnOfComparedTypes(Context& context, const std::string& table, const api::Condition& filter);
-// After a search by --where. A wrong type or name finds nothing, or everything if the test is
-// negated. In those cases it reads a few items, and warns.
-void WarnOfWhere(Context& context, const std::string& table, const api::Condition& where,
-                 bool found);
-
-// Looks at items for signs that a condition does not test what its writer means.
-class MistakenTests {
- public:
-  explicit MistakenTests(const api::Condition& condition);
-  void See(const Item& item);
-
-  // Each of these returns the attribute with advice, or "".
-  // An item has "5" where the condition excludes 5, or the like.
-  std::string ExcludedTwin() const;
-  // No item has a tested attribute, and one has a similar name in its place.
-  std::string Misspelling(bool only_excluding) const;
-  // The tested paths into maps and lists that no item has.
-  std::set<std::string> UnseenInnerPaths() const;
-
- private:
-  struct Watched {
-    ValueTest test;
-    bool seen = false;
-    std::string twin;     // As JSON.
-    std::string similar;  // A name.
-  };
-  std::vector<Watched> watched_;
-};
 
 }  // namespace fastpath::client::cli

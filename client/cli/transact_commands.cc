@@ -277,7 +277,7 @@ void PrintReads(const Context& context, const std::vector<std::string>& tables,
       json.Name("version")
           .Number(read.version)
           .Name("item")
-          .Item(*read.item, context.DialectFor(*read.item));
+          .Item(*read.item, context.output_dialect());
     }
     json.EndObject();
   }
@@ -309,7 +309,7 @@ Exit GetTogether(Context& context, const TransactArguments& arguments) {
     JsonWriter json;
     json.BeginObject().Name("table").String(tables[i]).Name("item");
     if (got->items[i].item) {
-      json.Item(*got->items[i].item, context.DialectFor(*got->items[i].item));
+      json.Item(*got->items[i].item, context.output_dialect());
     } else {
       json.Raw("null");
     }

@@ -101,7 +101,7 @@ void PrintFindingsJson(const Context& context, const api::Table& table, const st
   json.Name("stray").Number(found.stray).Name("differences").BeginArray();
   for (const auto& [kind, group, key] : found.listed) {
     json.BeginObject().Name("kind").String(kind).Name("group").Number(group);
-    json.Name("key").Item(KeyItem(table, key), context.dialect()).EndObject();
+    json.Name("key").Item(KeyItem(table, key), context.output_dialect()).EndObject();
   }
   PrintLine(json.EndArray().EndObject().text());
 }
@@ -118,8 +118,9 @@ void PrintFindings(const Context& context, const api::Table& table, const std::s
   }
   found.differences() == 0 && !found.failure ? PrintLine(line + "  ", "equal") : PrintLine(line);
   for (const auto& [kind, group, key] : found.listed) {
-    PrintLine(absl::StrCat("  ", kind, " row in group ", group, ": ",
-                           JsonWriter().Item(KeyItem(table, key), context.dialect()).Take()));
+    PrintLine(
+        absl::StrCat("  ", kind, " row in group ", group, ": ",
+                     JsonWriter().Item(KeyItem(table, key), context.output_dialect()).Take()));
   }
   if (const uint64_t rest = found.differences() - found.listed.size(); rest > 0) {
     PrintLine(absl::StrCat("  and ", Thousands(rest), " more"));

@@ -5,7 +5,6 @@
 #include <string_view>
 #include <utility>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "client/formats/spelling.h"
@@ -18,19 +17,6 @@
 
 namespace fastpath::client::cli {
 namespace {
-
-// Empty for a test that has only a path.
-std::vector<const api::Operand*> OperandsOfTest(const api::Condition& test) {
-  if (test.has_comparison()) return {&test.comparison().left(), &test.comparison().right()};
-  if (test.has_between())
-    return {&test.between().operand(), &test.between().low(), &test.between().high()};
-  if (test.has_begins_with()) return {&test.begins_with().operand(), &test.begins_with().prefix()};
-  if (test.has_contains()) return {&test.contains().operand(), &test.contains().element()};
-  if (!test.has_in()) return {};
-  std::vector<const api::Operand*> operands = {&test.in().operand()};
-  for (const api::Operand& member : test.in().list()) operands.push_back(&member);
-  return operands;
-}
 
 // `'status' <> 'paid'` holds for every item.
 bool HasStringInPlaceOfName(const api::Condition* test) {
@@ -62,19 +48,6 @@ absl::StatusOr<Conjuncts> ConjunctsOf(const std::string& text) {
   return where;
 }
 
-// The operands after the first, unless that is a value.
-std::vector<const api::Operand*> LaterOperands(const api::Condition& test) {
-  if (test.has_comparison()) return {&test.comparison().right()};
-  if (test.has_between()) return {&test.between().low(), &test.between().high()};
-  if (test.begins_with().operand().has_path()) return {&test.begins_with().prefix()};
-  if (test.contains().operand().has_path()) return {&test.contains().element()};
-  std::vector<const api::Operand*> members;
-  for (const api::Operand& member : test.in().list()) {
-    if (test.in().operand().has_path()) members.push_back(&member);
-  }
-  return members;
-}
-
 }  // namespace
 
 CLI::Option* AddWhereOption(CLI::App& command, std::string& text, const char* help) {
@@ -91,27 +64,7 @@ std::optional<Conjuncts> ParseWhereOption(const std::string& text) {
     PrintError(absl::StrCat("--where: ", where.status().message()));
     return std::nullopt;
   }
-  for (const std::string& name : NamesInPlaceOfStrings(*where, text)) {
-    PrintWarning(absl::StrCat("--where compares with the attribute ", name,
-                              ". A string needs single quotes: '", name, "'"));
-  }
   return *std::move(where);
-}
-
-std::vector<std::string> NamesInPlaceOfStrings(const Conjuncts& where, const std::string& text) {
-  std::vector<std::string> names;
-  const api::Condition all = partiql::AllOf(where);
-  for (const api::Condition* test : TestsOf(all)) {
-    const api::Comparator op = test->comparison().op();
-    const bool orders =
-        test->has_between() || (test->has_comparison() && op != api::EQ && op != api::NE);
-    for (const api::Operand* operand : LaterOperands(*test)) {
-      if (!operand->has_path()) continue;
-      const std::string& name = operand->path().steps(0).name();
-      if (!orders || absl::StrContains(text, absl::StrCat("\"", name, "\""))) names.push_back(name);
-    }
-  }
-  return names;
 }
 
 Condition ConditionOf(Conjuncts where) {
@@ -129,6 +82,18 @@ std::vector<const api::Condition*> TestsOf(const api::Condition& condition) {
     if (!next.has_all() && !next.has_any() && !next.has_not_()) tests.push_back(&next);
   }
   return tests;
+}
+
+std::vector<const api::Operand*> OperandsOfTest(const api::Condition& test) {
+  if (test.has_comparison()) return {&test.comparison().left(), &test.comparison().right()};
+  if (test.has_between())
+    return {&test.between().operand(), &test.between().low(), &test.between().high()};
+  if (test.has_begins_with()) return {&test.begins_with().operand(), &test.begins_with().prefix()};
+  if (test.has_contains()) return {&test.contains().operand(), &test.contains().element()};
+  if (!test.has_in()) return {};
+  std::vector<const api::Operand*> operands = {&test.in().operand()};
+  for (const api::Operand& member : test.in().list()) operands.push_back(&member);
+  return operands;
 }
 
 std::vector<ValueTest> ValueTestsOf(const api::Condition& condition, bool negated) {

@@ -19,14 +19,14 @@ using partiql::Conjuncts;
 // The parser refuses an empty text, so `text` is empty only without the option.
 CLI::Option* AddWhereOption(CLI::App& command, std::string& text, const char* help);
 
-// No conjuncts for an empty text. It warns of each name in NamesInPlaceOfStrings.
+// No conjuncts for an empty text.
 std::optional<Conjuncts> ParseWhereOption(const std::string& text);
-// The attributes that stand where a string is usual, as in `status = "test"`.
-std::vector<std::string> NamesInPlaceOfStrings(const Conjuncts& where, const std::string& text);
 
 Condition ConditionOf(Conjuncts where);  // Absent without conjuncts.
 // The tests below the ANDs, ORs and NOTs. They point into the condition.
 std::vector<const api::Condition*> TestsOf(const api::Condition& condition);
+// Empty for a test that has only a path.
+std::vector<const api::Operand*> OperandsOfTest(const api::Condition& test);
 
 // A test of an attribute against one value.
 struct ValueTest {

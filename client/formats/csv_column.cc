@@ -8,12 +8,24 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/formats/spelling.h"
+#include "partition/model/shell_word.h"
 #include "partition/model/text_list.h"
 
 namespace fastpath::client::formats {
 namespace {
 
 using model::Value;
+
+constexpr std::pair<std::string_view, CellType> kTypeWords[] = {
+    {"S", CellType::kText},    {"N", CellType::kNumber},  {"B", CellType::kBinary},
+    {"BOOL", CellType::kBool}, {"JSON", CellType::kJson}, {"ANY", CellType::kAny}};
+
+std::optional<CellType> TypeOfWord(std::string_view word) {
+  for (const auto& [known, type] : kTypeWords) {
+    if (known == word) return type;
+  }
+  return std::nullopt;
+}
 
 size_t CountDigits(std::string_view text) {
   return std::min(text.find_first_not_of("0123456789"), text.size());
@@ -45,24 +57,66 @@ std::string Short(const std::string& cell) {
 
 }  // namespace
 
+std::string WordOf(CellType type) {
+  for (const auto& [word, known] : kTypeWords) {
+    if (known == type) return std::string(word);
+  }
+  return "";
+}
+
+std::optional<CellType> TakeTypeOfHeading(std::string& heading) {
+  const size_t colon = heading.rfind(':');
+  if (colon == std::string::npos || colon == 0) return std::nullopt;
+  const std::optional<CellType> type = TypeOfWord(heading.substr(colon + 1));
+  if (!type) return std::nullopt;
+  heading.resize(colon);
+  if (heading.starts_with('\'')) heading.erase(0, 1);
+  return type;
+}
+
+bool LooksLikeValue(std::string_view cell) {
+  cell = WithoutBlanks(cell);
+  for (const std::string_view mark : {"{", "[", "\"", "<<", "b64\""}) {
+    if (cell.starts_with(mark)) return true;
+  }
+  if (TruthOf(cell) || cell == "null") return true;
+  const auto take = [&cell](const char* characters, size_t most) {
+    const size_t count = std::min({cell.find_first_not_of(characters), cell.size(), most});
+    cell.remove_prefix(count);
+    return count > 0;
+  };
+  take("+-", 1);
+  if (!take("0123456789.,", cell.size())) return false;
+  if (!take("eE", 1)) return cell.empty();
+  take("+-", 1);
+  return take("0123456789", cell.size()) && cell.empty();
+}
+
+std::string TypesOption(const std::string& column, CellType type) {
+  const std::string heading = absl::StrCat(column, ":", WordOf(type));
+  // A comma would end the option's entry.
+  if (absl::StrContains(column, ',')) return absl::StrCat("the heading \"", heading, "\"");
+  return "--types " + model::WordForShell(heading);
+}
+
+CellType CellTypeOf(api::KeyType type) {
+  if (type == api::N) return CellType::kNumber;
+  return type == api::B ? CellType::kBinary : CellType::kText;
+}
+
 absl::StatusOr<std::map<std::string, CellType>> ParseTypes(const std::vector<std::string>& list) {
-  static const std::map<std::string, CellType> kTypes = {{"S", CellType::kText},
-                                                         {"N", CellType::kNumber},
-                                                         {"B", CellType::kBinary},
-                                                         {"BOOL", CellType::kBool},
-                                                         {"JSON", CellType::kJson}};
   std::map<std::string, CellType> types;
   for (const std::string& text : model::SplitList(list)) {
     const std::string_view entry = text;
     const size_t colon = std::min(entry.rfind(':'), entry.size());
     const std::string name(WithoutBlanks(entry.substr(0, colon)));
     const std::string word(WithoutBlanks(entry.substr(std::min(colon + 1, entry.size()))));
-    const auto type = kTypes.find(absl::AsciiStrToUpper(word));
-    if (name.empty() || type == kTypes.end()) {
+    const std::optional<CellType> type = TypeOfWord(absl::AsciiStrToUpper(word));
+    if (name.empty() || !type) {
       return absl::InvalidArgumentError(
-          absl::StrCat("\"", text, "\" is not COLUMN:TYPE with one of S, N, B, BOOL, JSON"));
+          absl::StrCat("\"", text, "\" is not COLUMN:TYPE with one of S, N, B, BOOL, JSON, ANY"));
     }
-    if (!types.emplace(name, type->second).second) {
+    if (!types.emplace(name, *type).second) {
       return absl::InvalidArgumentError(absl::StrCat("\"", name, "\" is there twice"));
     }
   }
@@ -171,9 +225,12 @@ absl::StatusOr<Value> ReadCell(const Column& column, std::string cell, JsonParse
         column.guessed
             ? absl::StrCat(" (the column was taken for ",
                            column.type == CellType::kNumber ? "numbers" : "true or false",
-                           " by its first rows; --types ", column.name, ":S makes it texts)")
+                           " by its first rows; ", TypesOption(column.name, CellType::kText),
+                           " makes it texts)")
             : ""));
   };
+  const bool quoted = column.escaped && cell.starts_with('\'');
+  if (quoted) cell.erase(0, 1);
   switch (column.type) {
     case CellType::kText:
       return Value::String(std::move(cell));
@@ -192,8 +249,11 @@ absl::StatusOr<Value> ReadCell(const Column& column, std::string cell, JsonParse
       if (!absl::Base64Unescape(cell, &bytes)) return wrong("not base64");
       return Value::Binary(std::move(bytes));
     }
+    case CellType::kAny:
+      if (quoted || !LooksLikeValue(cell)) return Value::String(std::move(cell));
+      [[fallthrough]];
     case CellType::kJson: {
-      absl::StatusOr<Value> value = parser.ParseValue(cell, Dialect::kPlain);
+      absl::StatusOr<Value> value = parser.ParseValue(WithoutBlanks(cell), Dialect::kExact);
       if (!value.ok()) return wrong(absl::StrCat("no JSON: ", parser.problem().what));
       return value;
     }

@@ -1,5 +1,11 @@
-// The type of a CSV column: strings, numbers, true or false, binary values, or JSON. It comes from
-// --types or from the table's key; otherwise it is guessed from all cells of the column.
+// The type of a CSV column. It comes from --types, from the header or from the table's keys;
+// otherwise it is guessed from the cells. The console's item_files.js has the same notation:
+//
+//   heading := NAME [":" ("S" | "N" | "B" | "BOOL" | "JSON" | "ANY")]
+//
+// JSON is the exact dialect. In a column of ANY, a cell is JSON if LooksLikeValue, and otherwise a
+// string. If the heading has a type, an apostrophe before the name or a cell is no part of it, and
+// makes a cell of ANY a string. So a lone apostrophe is the empty string.
 #pragma once
 
 #include <cstdint>
@@ -11,14 +17,25 @@
 
 #include "absl/status/statusor.h"
 #include "client/formats/json.h"
+#include "partition/api.pb.h"
 #include "partition/model/value.h"
 
 namespace fastpath::client::formats {
 
-enum class CellType { kText, kNumber, kBool, kBinary, kJson };
+enum class CellType { kText, kNumber, kBool, kBinary, kJson, kAny };
 enum class Decimal { kUnknown, kPoint, kComma };
 
-// "id:S, price:N": S, N, B, BOOL or JSON by column. InvalidArgument names the entry that is wrong.
+std::string WordOf(CellType type);  // As in a heading.
+// Cuts the type and the apostrophe off a heading, if it has a type.
+std::optional<CellType> TakeTypeOfHeading(std::string& heading);
+// Whether a cell could be taken for something else than a string. It errs towards true.
+bool LooksLikeValue(std::string_view cell);
+// The option that gives a column this type, quoted for the shell.
+std::string TypesOption(const std::string& column, CellType type);
+
+CellType CellTypeOf(api::KeyType type);
+
+// "id:S, price:N": the types by column. InvalidArgument names the entry that is wrong.
 absl::StatusOr<std::map<std::string, CellType>> ParseTypes(const std::vector<std::string>& list);
 
 // The plain digits of a number as spreadsheets write it: 1234.50 for "1,234.50" with a decimal
@@ -40,6 +57,7 @@ class ColumnGuess {
     return any_ &&
            ((all_point_ && told != Decimal::kComma) || (all_comma_ && told != Decimal::kPoint));
   }
+  bool empty() const { return !any_; }
   Decimal decimal() const;  // kUnknown: the cells are numbers with either mark.
   bool truth_values() const { return any_ && all_bool_; }
   // A cell that is a different number with a decimal point and with a decimal comma.
@@ -67,6 +85,8 @@ struct Column {
   CellType type = CellType::kText;
   Decimal decimal = Decimal::kPoint;  // kUnknown: ambiguous cells are refused.
   bool guessed = false;
+  bool open = false;     // It had no cell so far, so its first one decides the type.
+  bool escaped = false;  // Its heading has a type.
 };
 
 // InvalidArgument: the cell is not of the column's type.

@@ -22,6 +22,7 @@ enum class Naming { kNot, kAlike, kExactly };
 // One of the file's first rows, read as if it were the header.
 struct TopRow {
   std::vector<std::string> names;
+  std::vector<std::optional<CellType>> types;
   CsvStyle style;
   Naming naming = Naming::kNot;
   size_t width = 0;  // Cells that are not empty.
@@ -44,13 +45,14 @@ TopRow CutTopRow(std::string_view text, size_t begin, char separator, const api:
   const CsvRow spaced = CutRow(text.substr(begin), {separator, /*spaces=*/true}, true);
   TopRow row{
       .style = {separator, plain.cells != spaced.cells}, .begin = begin, .end = begin + spaced.end};
-  for (const std::string& cell : spaced.cells) {
-    const std::string& name = row.names.emplace_back(absl::StripAsciiWhitespace(cell));
-    if (name != cell) row.style.spaces = true;
-    if (!name.empty()) ++row.width;
-  }
   const std::string& partition = table.partition_key().name();
   const std::string& sort = table.sort_key().name();
+  for (const std::string& cell : spaced.cells) {
+    std::string& name = row.names.emplace_back(absl::StripAsciiWhitespace(cell));
+    if (name != cell) row.style.spaces = true;
+    if (!name.empty()) ++row.width;
+    row.types.push_back(name == partition || name == sort ? std::nullopt : TakeTypeOfHeading(name));
+  }
   row.naming = std::min(NamingOf(row.names, partition, sort), NamingOf(row.names, sort, partition));
   return row;
 }
@@ -136,7 +138,7 @@ absl::StatusOr<CsvHeader> TakeHeader(Input& input, const api::Table& table) {
     return CsvHeader();
   }
   input.Take(row->begin);
-  CsvHeader header{row->names, row->style, input.line(), row != rows.data()};
+  CsvHeader header{row->names, row->types, row->style, input.line(), row != rows.data()};
   input.Take(row->end - row->begin);
   return header;
 }

@@ -3,10 +3,12 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "client/formats/csv_column.h"
 #include "client/formats/csv_row.h"
 #include "client/formats/input.h"
 #include "partition/api.pb.h"
@@ -18,7 +20,8 @@ inline constexpr char kNotUtf8Message[] =
     "spreadsheets is mostly --encoding windows-1252";
 
 struct CsvHeader {
-  std::vector<std::string> names;  // As spelled in the file. Empty: the file is empty.
+  std::vector<std::string> names;              // As spelled in the file. Empty: the file is empty.
+  std::vector<std::optional<CellType>> types;  // Those that followed the names.
   CsvStyle style;
   uint64_t line = 1;
   bool after_titles = false;

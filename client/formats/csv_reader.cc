@@ -7,7 +7,6 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "client/formats/csv_header.h"
 #include "client/formats/spelling.h"
 #include "partition/model/encoded.h"
 #include "partition/model/key_schema.h"
@@ -51,11 +50,6 @@ std::vector<Role> RolesOf(const api::Table& table) {
     add_keys(index, "a key of index " + index.name(), false);
   add({table.ttl_attribute(), "the TTL attribute", std::nullopt});
   return roles;
-}
-
-CellType TypeOfKey(api::KeyType type) {
-  if (type == api::N) return CellType::kNumber;
-  return type == api::B ? CellType::kBinary : CellType::kText;
 }
 
 std::string NameOf(char separator) {
@@ -114,6 +108,15 @@ std::optional<Record> CsvReader::Next() {
   return std::nullopt;
 }
 
+void CsvReader::GuessByFirstCell(Column& column, std::string_view cell) const {
+  ColumnGuess guess;
+  guess.See(WithoutBlanks(cell), input_.line());
+  column.open = guess.empty();
+  if (guess.numbers(decimal_)) column.type = CellType::kNumber;
+  if (guess.truth_values()) column.type = CellType::kBool;
+  column.guessed = column.type != CellType::kText;
+}
+
 absl::StatusOr<model::Item> CsvReader::ItemOf(std::vector<std::string> cells) {
   if (cells.size() < columns_.size()) {
     return absl::InvalidArgumentError(
@@ -122,8 +125,9 @@ absl::StatusOr<model::Item> CsvReader::ItemOf(std::vector<std::string> cells) {
   std::vector<model::AttributeMap::Entry> attributes;
   for (size_t i = 0; i < cells.size(); ++i) {
     const bool named = i < columns_.size() && !columns_[i].name.empty();
+    if (named && columns_[i].open) GuessByFirstCell(columns_[i], cells[i]);
     // Blanks can belong only to a text.
-    if (!named || columns_[i].type != CellType::kText) {
+    if (!named || (columns_[i].type != CellType::kText && columns_[i].type != CellType::kAny)) {
       cells[i] = std::string(WithoutBlanks(cells[i]));
     }
     if (cells[i].empty()) continue;
@@ -163,9 +167,11 @@ absl::Status CsvReader::Prepare() {
     notes_.push_back(
         absl::StrCat("line ", header->line, " is the header; the lines above are left out"));
   }
-  if (absl::Status status = NameColumns(header->names); !status.ok()) return status;
+  if (absl::Status status = NameColumns(*header); !status.ok()) return status;
   if (absl::Status status = TakeTablesNames(header->names); !status.ok()) return status;
   if (absl::Status status = TakeToldTypes(header->names); !status.ok()) return status;
+  TakeHeadersTypes(*header);
+  if (absl::Status status = CheckNearMisses(); !status.ok()) return status;
   if (absl::Status status = TakeKeysTypes(); !status.ok()) return status;
   const std::vector<ColumnGuess> guesses = LookAtRows();
   if (absl::Status status = GuessTypes(guesses); !status.ok()) return status;
@@ -175,14 +181,14 @@ absl::Status CsvReader::Prepare() {
   return absl::OkStatus();
 }
 
-absl::Status CsvReader::NameColumns(const std::vector<std::string>& names) {
+absl::Status CsvReader::NameColumns(const CsvHeader& header) {
   std::set<std::string> seen;
-  for (const std::string& name : names) {
+  for (const std::string& name : header.names) {
     if (!model::IsUtf8(name)) return absl::InvalidArgumentError(kNotUtf8Message);
     if (!name.empty() && !seen.insert(name).second) {
       return absl::InvalidArgumentError(absl::StrCat("two columns are named \"", name, "\""));
     }
-    columns_.push_back({.name = name});
+    columns_.push_back({.name = name, .escaped = header.types[columns_.size()].has_value()});
   }
   while (columns_.back().name.empty()) columns_.pop_back();  // Separators at the end of each row.
   return absl::OkStatus();
@@ -191,9 +197,8 @@ absl::Status CsvReader::NameColumns(const std::vector<std::string>& names) {
 // Only the table's keys rename a column, since the file is useless without them. A guess at the TTL
 // attribute would make items expire.
 absl::Status CsvReader::TakeTablesNames(const std::vector<std::string>& names) {
-  const std::vector<Role> roles = RolesOf(table_);
   std::vector<std::string> keys;
-  for (const Role& role : roles) {
+  for (const Role& role : RolesOf(table_)) {
     if (role.required) keys.push_back(role.name);
   }
   const absl::StatusOr<std::vector<int>> found = MatchColumns(names, keys);
@@ -205,15 +210,30 @@ absl::Status CsvReader::TakeTablesNames(const std::vector<std::string>& names) {
     notes_.push_back(absl::StrCat("column \"", names[column], "\" is taken for \"", keys[i],
                                   "\", a key of the table"));
   }
-  for (const Role& role : roles) {
+  return absl::OkStatus();
+}
+
+// With such a column, the items would be missing in an index, or never expire. A column with a
+// type was named on purpose.
+absl::Status CsvReader::CheckNearMisses() const {
+  for (const Role& role : RolesOf(table_)) {
     if (std::ranges::find(columns_, role.name, &Column::name) != columns_.end()) continue;
     for (const Column& column : columns_) {
-      if (!AreAlike(column.name, role.name)) continue;
-      notes_.push_back(absl::StrCat("column \"", column.name, "\" is not \"", role.name, "\", ",
-                                    role.what, "; if it should be, change the header"));
+      if (!AreAlike(column.name, role.name) || types_.contains(column.name)) continue;
+      return absl::InvalidArgumentError(
+          absl::StrCat("column \"", column.name, "\" is not \"", role.name, "\", ", role.what,
+                       ". Change the header, or keep it as another attribute by giving its type: ",
+                       TypesOption(column.name, CellType::kAny)));
     }
   }
   return absl::OkStatus();
+}
+
+// --types overrides them.
+void CsvReader::TakeHeadersTypes(const CsvHeader& header) {
+  for (size_t i = 0; i < columns_.size(); ++i) {
+    if (header.types[i]) types_.emplace(columns_[i].name, *header.types[i]);
+  }
 }
 
 absl::Status CsvReader::TakeToldTypes(const std::vector<std::string>& names) {
@@ -239,13 +259,14 @@ absl::Status CsvReader::TakeToldTypes(const std::vector<std::string>& names) {
 absl::Status CsvReader::TakeKeysTypes() {
   for (const Role& role : RolesOf(table_)) {
     if (!role.key_type) continue;
-    const CellType type = TypeOfKey(*role.key_type);
+    const CellType type = CellTypeOf(*role.key_type);
     const CellType told = types_.emplace(role.name, type).first->second;
     // JSON can hold a value of an index key's type.
-    if (told == type || (!role.required && told == CellType::kJson)) continue;
-    return absl::InvalidArgumentError(absl::StrCat("--types: \"", role.name, "\" is ", role.what,
-                                                   ", of type ",
-                                                   api::KeyType_Name(*role.key_type)));
+    const bool json = told == CellType::kJson || told == CellType::kAny;
+    if (told == type || (!role.required && json)) continue;
+    return absl::InvalidArgumentError(
+        absl::StrCat("\"", role.name, "\" is ", role.what, ", of type ", WordOf(type),
+                     ", but --types or the header says ", WordOf(told)));
   }
   return absl::OkStatus();
 }
@@ -277,6 +298,7 @@ absl::Status CsvReader::GuessTypes(const std::vector<ColumnGuess>& guesses) {
       column.type = told->second;
       continue;
     }
+    column.open = guesses[i].empty();
     column.guessed = guesses[i].numbers(decimal_) || guesses[i].truth_values();
     if (guesses[i].numbers(decimal_)) column.type = CellType::kNumber;
     if (guesses[i].truth_values()) column.type = CellType::kBool;
@@ -285,10 +307,17 @@ absl::Status CsvReader::GuessTypes(const std::vector<ColumnGuess>& guesses) {
       return absl::InvalidArgumentError(absl::StrCat(
           "\"", odd->cell, "\" in column \"", column.name,
           "\" is not a number, unlike most of the column: correct it, leave it empty, or use ",
-          "--types ", column.name, ":S to import the column as strings",
+          TypesOption(column.name, CellType::kText), " to import the column as strings",
           TotalLabelOf(odd->cell) == TotalLabel::kNone
               ? ""
               : ". If this row only totals the others, remove the line"));
+    }
+    if (column.name == table_.ttl_attribute() && !column.guessed && !guesses[i].example().empty()) {
+      return absl::InvalidArgumentError(absl::StrCat(
+          "\"", guesses[i].example(), "\" in column \"", column.name,
+          "\" would never expire: a TTL is a number of seconds since 1970. Convert the column, or "
+          "keep it as texts with ",
+          TypesOption(column.name, CellType::kText)));
     }
   }
   return absl::OkStatus();
@@ -303,7 +332,7 @@ absl::Status CsvReader::ChooseDecimal(const std::vector<ColumnGuess>& guesses) {
   }
   for (size_t i = 0; i < columns_.size(); ++i) {
     Column& column = columns_[i];
-    if (column.type != CellType::kNumber) continue;
+    if (column.type != CellType::kNumber && !column.open) continue;
     const std::string& unclear = guesses[i].unclear();
     column.decimal = decimal_;
     if (decimal_ != Decimal::kUnknown) continue;
@@ -320,8 +349,8 @@ absl::Status CsvReader::ChooseDecimal(const std::vector<ColumnGuess>& guesses) {
         absl::StrCat("\"", unclear, "\" in column \"", column.name, "\" is ",
                      *PlainDigits(unclear, Decimal::kPoint), " with a decimal point and ",
                      *PlainDigits(unclear, Decimal::kComma),
-                     " with a decimal comma: say --decimal point or --decimal comma, or --types ",
-                     column.name, ":S to keep it as text"));
+                     " with a decimal comma: say --decimal point or --decimal comma, or ",
+                     TypesOption(column.name, CellType::kText), " to keep it as text"));
   }
   return absl::OkStatus();
 }
@@ -355,11 +384,7 @@ void CsvReader::NoteTexts(const std::vector<ColumnGuess>& guesses) {
     if (example.starts_with("{\"") || example.starts_with("[\"") || example.starts_with("[{") ||
         (example.starts_with('[') && example.ends_with(']'))) {
       warnings.push_back(absl::StrCat("column \"", name, "\" looks like JSON. For maps and lists, ",
-                                      "import it with --types ", name, ":JSON"));
-    }
-    if (name == table_.ttl_attribute() && !example.empty()) {
-      warnings.push_back(absl::StrCat("these items will not expire: \"", name,
-                                      "\" has texts, and a TTL is a number of seconds since 1970"));
+                                      "import it with ", TypesOption(name, CellType::kJson)));
     }
   }
   if (!texts.empty()) notes_.push_back("texts: " + absl::StrJoin(texts, ", "));

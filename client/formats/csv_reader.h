@@ -1,5 +1,5 @@
 // Reads items from CSV with a header (csv_header.h), also with semicolons, tabs or bars between
-// cells. A column whose name is like one that the table uses gets that name (spelling.h). An empty
+// cells. A column whose name is like a key of the table gets that name (spelling.h). An empty
 // cell means that the item does not have the attribute.
 #pragma once
 
@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "client/formats/csv_column.h"
+#include "client/formats/csv_header.h"
 #include "client/formats/csv_row.h"
 #include "client/formats/input.h"
 #include "client/formats/record.h"
@@ -28,9 +29,11 @@ class CsvReader : public Reader {
 
  private:
   absl::Status Prepare();
-  absl::Status NameColumns(const std::vector<std::string>& names);
+  absl::Status NameColumns(const CsvHeader& header);
   absl::Status TakeTablesNames(const std::vector<std::string>& names);
   absl::Status TakeToldTypes(const std::vector<std::string>& names);
+  void TakeHeadersTypes(const CsvHeader& header);
+  absl::Status CheckNearMisses() const;
   absl::Status TakeKeysTypes();
   absl::Status GuessTypes(const std::vector<ColumnGuess>& guesses);
   absl::Status ChooseDecimal(const std::vector<ColumnGuess>& guesses);
@@ -38,6 +41,7 @@ class CsvReader : public Reader {
   void Describe();
   void NoteTexts(const std::vector<ColumnGuess>& guesses);
 
+  void GuessByFirstCell(Column& column, std::string_view cell) const;
   absl::StatusOr<model::Item> ItemOf(std::vector<std::string> cells);
   model::Item CellsOf(const std::vector<std::string>& cells);
   Record Last(std::string what);

@@ -2,13 +2,16 @@
 
 #include <algorithm>
 #include <string_view>
+#include <utility>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "client/formats/spelling.h"
 #include "partition/model/json.h"
+#include "partition/model/key_schema.h"
 
 namespace fastpath::client::formats {
 namespace {
@@ -32,80 +35,97 @@ std::string QuotedIfNeeded(const std::string& text) {
   return absl::StrCat("\"", absl::StrReplaceAll(text, {{"\"", "\"\""}}), "\"");
 }
 
-CellType CellTypeOf(const model::Value& value) {
+CellType CellTypeOfValue(const model::Value& value) {
   if (value.is(model::Type::kString)) return CellType::kText;
   if (value.is(model::Type::kNumber)) return CellType::kNumber;
   if (value.is(model::Type::kBool)) return CellType::kBool;
   return value.is(model::Type::kBinary) ? CellType::kBinary : CellType::kJson;
 }
 
+// The reader skips a row of blanks.
+bool NeedsApostrophe(const std::string& text) {
+  return LooksLikeFormula(text) || text.starts_with('\'') ||
+         absl::StripAsciiWhitespace(text).empty();
+}
+
+std::string CellText(const std::string& text, bool escaped) {
+  return QuotedIfNeeded(escaped ? "'" + text : text);
+}
+
+std::string CellOfValue(const model::Value& value, CellType column) {
+  if (column == CellType::kBinary) {
+    const std::string base64 = absl::Base64Escape(value.text());
+    return CellText(base64, NeedsApostrophe(base64));
+  }
+  if (!value.is(model::Type::kString))
+    return QuotedIfNeeded(JsonWriter().Value(value, Dialect::kExact).Take());
+  const std::string& text = value.text();
+  return CellText(text,
+                  NeedsApostrophe(text) || (column == CellType::kAny && LooksLikeValue(text)));
+}
+
+bool NameNeedsApostrophe(const std::string& name) {
+  return NeedsApostrophe(name) || absl::StripAsciiWhitespace(name) != name ||
+         WithoutBlanks(name) != name || name.starts_with('{') || name.starts_with('[');
+}
+
 }  // namespace
 
-CsvWriter::CsvWriter(const std::vector<std::string>& names) {
-  for (const std::string& name : names) columns_.push_back({.name = name});
+CsvWriter::CsvWriter(api::Table table) : table_(std::move(table)) {}
+
+CellType CsvWriter::Seen::type() const {
+  if (types.size() <= 1) return types.empty() ? CellType::kText : *types.begin();
+  return types.contains(CellType::kText) ? CellType::kAny : CellType::kJson;
 }
 
-std::string CsvWriter::Text(const std::string& text) {
-  if (!LooksLikeFormula(text)) return QuotedIfNeeded(text);
-  ++formulas_;
-  return QuotedIfNeeded("'" + text);
+void CsvWriter::See(const std::string& name, const model::Value& value) {
+  Seen& seen = seen_[name];
+  seen.types.insert(CellTypeOfValue(value));
+  if (value.is(model::Type::kBinary))
+    seen.escaped |= NeedsApostrophe(absl::Base64Escape(value.text()));
+  if (!value.is(model::Type::kString)) return;
+  seen.escaped |= NeedsApostrophe(value.text());
+  seen.ambiguous |= LooksLikeValue(value.text());
 }
 
-std::string CsvWriter::Header() {
+bool CsvWriter::NeedsType(const std::string& name, const Seen& seen) const {
+  if (std::string cut = name; seen.escaped || NameNeedsApostrophe(name) || TakeTypeOfHeading(cut))
+    return true;
+  if (model::KeySchema(table_).Has(name) || seen.types.empty()) return false;
+  const CellType type = seen.type();
+  // The reader expects these attributes to have their names and types.
+  const auto misfits = [&](const std::string& known, CellType wanted) {
+    return known == name ? type != wanted : AreAlike(known, name);
+  };
+  if (misfits(table_.ttl_attribute(), CellType::kNumber)) return true;
+  for (const api::Index& index : table_.indexes()) {
+    const model::KeySchema keys(index);
+    for (const api::KeyAttribute* key : keys.All()) {
+      if (misfits(key->name(), CellTypeOf(key->type()))) return true;
+    }
+  }
+  if (type == CellType::kText) return seen.ambiguous;
+  return type != CellType::kNumber && type != CellType::kBool;
+}
+
+std::string CsvWriter::Header(const std::vector<std::string>& names) {
   std::vector<std::string> cells;
-  for (const Written& column : columns_) cells.push_back(Text(column.name));
+  for (const std::string& name : names) {
+    const Seen& seen = seen_[name];
+    columns_.push_back(seen.type());
+    cells.push_back(CellText(NeedsType(name, seen) ? name + ":" + WordOf(seen.type()) : name,
+                             NameNeedsApostrophe(name)));
+  }
   return absl::StrJoin(cells, ",");
 }
 
-std::string CsvWriter::Cell(const model::Value& value, Written& column) {
-  const CellType type = CellTypeOf(value);
-  column.inexact |= column.type.value_or(type) != type;
-  column.type = type;
-  if (type == CellType::kText || type == CellType::kBinary) {
-    column.inexact |= value.text().empty();
-    if (type == CellType::kBinary) return Text(absl::Base64Escape(value.text()));
-    column.guess.See(value.text(), 1);
-    return Text(value.text());
-  }
-  if (type == CellType::kJson) {
-    column.inexact |= !model::Lossy(model::Item({{"value", value}})).empty();
-  }
-  return QuotedIfNeeded(model::JsonWriter().Value(value, model::Dialect::kPlain).Take());
-}
-
-std::string CsvWriter::Row(const std::vector<const model::Value*>& values) {
+std::string CsvWriter::Row(const std::vector<const model::Value*>& values) const {
   std::string row;
   for (size_t i = 0; i < columns_.size(); ++i) {
     if (i > 0) row += ',';
-    if (values[i] != nullptr) row += Cell(*values[i], columns_[i]);
+    if (values[i] != nullptr) row += CellOfValue(*values[i], columns_[i]);
   }
   return row.empty() ? "\"\"" : row;  // Readers skip an empty line.
-}
-
-std::vector<std::string> CsvWriter::Losses() const {
-  std::vector<std::string> inexact, types, losses;
-  for (const Written& column : columns_) {
-    if (column.inexact) {
-      inexact.push_back(column.name);
-    } else if (column.type == CellType::kJson || column.type == CellType::kBinary) {
-      types.push_back(column.name + (column.type == CellType::kJson ? ":JSON" : ":B"));
-    } else if (column.guess.numbers() || column.guess.truth_values()) {
-      types.push_back(column.name + ":S");
-    }
-  }
-  if (formulas_ > 0) {
-    losses.push_back(absl::StrCat("cells that begin like formulas got an apostrophe in front (",
-                                  formulas_, "). An import would keep it"));
-  }
-  if (!inexact.empty()) {
-    losses.push_back(absl::StrCat("CSV loses the sets, empty strings or mixed types in ",
-                                  absl::StrJoin(inexact, ", "), ". JSON with --typed keeps them"));
-  }
-  if (!types.empty()) {
-    losses.push_back(
-        absl::StrCat("CSV has no types. To import it, add --types ", absl::StrJoin(types, ",")));
-  }
-  return losses;
 }
 
 }  // namespace fastpath::client::formats

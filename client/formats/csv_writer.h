@@ -1,42 +1,43 @@
-// Writes the cells of CSV for spreadsheets, and notes what CSV loses of the values.
-// Not thread-safe.
+// Writes CSV that suits spreadsheets, and that CsvReader reads back exactly. A heading gets a type
+// (csv_column.h) only if the reader would otherwise guess wrongly. Not thread-safe.
 #pragma once
 
-#include <cstdint>
-#include <optional>
+#include <map>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "client/formats/csv_column.h"
+#include "partition/api.pb.h"
 #include "partition/model/value.h"
 
 namespace fastpath::client::formats {
 
-// A string that a spreadsheet would run as a formula gets an apostrophe in front. Lists, maps and
-// sets become plain JSON, and binary values base64. Rows have no line end.
+// It must see all values before it writes the header. A string that a spreadsheet would run as a
+// formula gets an apostrophe in front. Rows have no line end.
 class CsvWriter {
  public:
-  explicit CsvWriter(const std::vector<std::string>& names);
+  explicit CsvWriter(api::Table table);
 
-  std::string Header();
-  // A value for each column. Null: the item has none.
-  std::string Row(const std::vector<const model::Value*>& values);
-  // Sentences on the ways in which an import of the rows so far would give other items.
-  std::vector<std::string> Losses() const;
+  void See(const std::string& name, const model::Value& value);
+  std::string Header(const std::vector<std::string>& names);
+  // A value for each name of the header. Null: the item has none.
+  std::string Row(const std::vector<const model::Value*>& values) const;
 
  private:
-  struct Written {
-    std::string name;
-    std::optional<CellType> type;
-    bool inexact = false;  // No type gives all its values back.
-    ColumnGuess guess;
+  struct Seen {
+    std::set<CellType> types;
+    bool ambiguous = false;  // A string looks like another value.
+    bool escaped = false;    // A cell needs an apostrophe.
+
+    CellType type() const;
   };
 
-  std::string Text(const std::string& text);
-  std::string Cell(const model::Value& value, Written& column);
+  bool NeedsType(const std::string& name, const Seen& seen) const;
 
-  std::vector<Written> columns_;
-  uint64_t formulas_ = 0;
+  const api::Table table_;
+  std::map<std::string, Seen> seen_;
+  std::vector<CellType> columns_;
 };
 
 }  // namespace fastpath::client::formats

@@ -19,7 +19,6 @@ using model::Dialect;
 using model::FindJsonProblem;
 using model::JsonProblem;
 using model::JsonWriter;
-using model::Lossy;
 
 class JsonParser {
  public:

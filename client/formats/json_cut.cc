@@ -33,8 +33,8 @@ bool IsItem(std::string_view line) {
          line.find_first_not_of(" \t\r", cut.end) == std::string_view::npos;
 }
 
-// For an object or a list. Calls `at_line(begin)` for each line that begins with {; the search ends
-// there if that returns a result.
+// For an object, a list or a set. Calls `at_line(begin)` for each line that begins with {; the
+// search ends there if that returns a result.
 template <class AtLine>
 JsonCut CutBrackets(std::string_view text, AtLine at_line) {
   int depth = 0;
@@ -48,10 +48,12 @@ JsonCut CutBrackets(std::string_view text, AtLine at_line) {
       }
       case '{':
       case '[':
+      case '<':
         ++depth;
         break;
       case '}':
       case ']':
+      case '>':
         if (--depth == 0) return {State::kWhole, at + 1};
         break;
       case '\n':
@@ -71,7 +73,7 @@ JsonCut CutBrackets(std::string_view text, AtLine at_line) {
 JsonCut CutJson(std::string_view text) {
   if (text.empty()) return {};
   if (text[0] == '"') return CutText(text, 0);
-  if (text[0] != '{' && text[0] != '[') return CutScalar(text);
+  if (text[0] != '{' && text[0] != '[' && text[0] != '<') return CutScalar(text);
   return CutBrackets(text, [](size_t) { return std::nullopt; });
 }
 

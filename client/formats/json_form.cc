@@ -5,7 +5,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "client/formats/json.h"
 #include "client/formats/json_cut.h"
+#include "partition/expression/rules.h"
 
 namespace fastpath::client::formats {
 namespace {
@@ -18,7 +20,7 @@ bool IsObject(std::string_view value) { return value.starts_with('{'); }
 // The dialect of a key's value, or nothing if no key can have this value.
 std::optional<Dialect> DialectOfKey(std::string_view value) {
   if (IsList(value)) return std::nullopt;
-  if (!IsObject(value)) return Dialect::kPlain;
+  if (!IsObject(value)) return Dialect::kExact;
   JsonMembers members(value);
   if (!members.Next() || !members.value().starts_with('"')) return std::nullopt;
   const std::string& type = members.name();
@@ -104,6 +106,18 @@ std::optional<ListForm> RecogniseList(std::string_view object, bool whole,
     return ByTable(*responses, {"Responses"}, "the output of batch-get-item", table);
   }
   return std::nullopt;
+}
+
+std::string TypedLookalikeIn(const model::Item& item) {
+  for (const auto& [name, value] : item) {
+    if (!value.is(model::Type::kMap) || value.map().size() != 1 ||
+        !expression::IsTypeName(value.map().begin()->first)) {
+      continue;
+    }
+    const std::string text = JsonWriter().Value(value, Dialect::kExact).Take();
+    if (JsonParser().ParseValue(text, Dialect::kTyped).ok()) return name;
+  }
+  return "";
 }
 
 }  // namespace fastpath::client::formats

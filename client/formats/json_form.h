@@ -16,7 +16,7 @@ namespace fastpath::client::formats {
 // The form of an object that holds one item.
 struct ItemForm {
   std::vector<std::string> wrapper;  // The names from the object down to the item: {"Item"}.
-  model::Dialect dialect = model::Dialect::kPlain;
+  model::Dialect dialect = model::Dialect::kExact;
 };
 // Nothing if the object holds no item of the table.
 std::optional<ItemForm> RecogniseItem(std::string_view object, const api::Table& table);
@@ -29,5 +29,8 @@ struct ListForm {
 };
 // Nothing if the object holds no list. `whole`: the object is complete, not only its beginning.
 std::optional<ListForm> RecogniseList(std::string_view object, bool whole, const api::Table& table);
+
+// The first attribute that is a map like {"N":"7"}, which is a value in DynamoDB's JSON. Or "".
+std::string TypedLookalikeIn(const model::Item& item);
 
 }  // namespace fastpath::client::formats

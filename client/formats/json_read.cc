@@ -1,11 +1,13 @@
 #include <simdjson.h>
 
 #include <algorithm>
+#include <cstring>
 #include <optional>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "client/formats/json.h"
+#include "client/formats/json_cut.h"
 #include "partition/model/json_parse.h"
 
 namespace fastpath::client::formats {
@@ -16,10 +18,23 @@ using model::Value;
 using simdjson::error_code;
 using simdjson::SUCCESS;
 
+// Rewrites the exact dialect's sets and bytes as JSON of the same length, for the library.
+void DisguiseAsJson(std::string_view text, char* copy) {
+  if (text.find("<<") == text.npos && text.find("b64\"") == text.npos) return;
+  for (size_t at = 0; at < text.size(); ++at) {
+    const std::string_view rest = text.substr(at);
+    if (rest[0] == '"') at += CutJson(rest).end - 1;
+    if (rest.starts_with("b64\"")) std::memcpy(copy + at, "\"b64", 4);
+    if (rest.starts_with("<<")) std::memcpy(copy + at++, "[ ", 2);
+    if (rest.starts_with(">>")) std::memcpy(copy + at++, " ]", 2);
+  }
+}
+
 }  // namespace
 
 struct JsonParser::Impl {
   od::parser parser;
+  std::string_view original;  // The text that is being split.
   simdjson::padded_string padded;
   od::document document;
   JsonProblem problem;  // The last failure.
@@ -42,12 +57,14 @@ struct JsonParser::Impl {
   }
   // The library gives only the kind of error, so parse again to explain it.
   absl::Status Malformed() {
-    std::optional<JsonProblem> found = FindJsonProblem(padded);
+    std::optional<JsonProblem> found = FindJsonProblem(original, Dialect::kExact);
     return Fail(found ? *std::move(found) : JsonProblem{"it is malformed", 0}, padded);
   }
 
   absl::Status Open(std::string_view text) {
+    original = text;
     padded = simdjson::padded_string(text);
+    DisguiseAsJson(text, padded.data());
     return parser.iterate(padded).get(document) == SUCCESS ? absl::OkStatus() : Malformed();
   }
   absl::Status Close() {
@@ -69,7 +86,8 @@ struct JsonParser::Impl {
       if (error_code error = value.get_array().get(array)) return Fail(error);
       if (error_code error = array.raw_json().get(text)) return Fail(error);
     }
-    return std::string(text);
+    return std::string(
+        original.substr(static_cast<size_t>(text.data() - padded.data()), text.size()));
   }
 };
 

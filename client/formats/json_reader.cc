@@ -34,13 +34,12 @@ std::string Quoted(std::string_view text) {
 JsonReader::JsonReader(Input& input, const api::Table& table, std::optional<Dialect> dialect,
                        bool as_it_stands)
     : input_(input), table_(table), dialect_(dialect), as_it_stands_(as_it_stands) {
-  if (as_it_stands) item_form_ = ItemForm{{}, dialect.value_or(Dialect::kPlain)};
+  if (as_it_stands) item_form_ = ItemForm{{}, dialect.value_or(Dialect::kExact)};
 }
 
 std::string JsonReader::About() const {
-  const bool typed = item_form_ && item_form_->dialect == Dialect::kTyped;
   std::string about = list_form_ ? list_form_->what : "";
-  if (typed && !dialect_) about = absl::StrCat("DynamoDB JSON", about.empty() ? "" : ", ", about);
+  if (typed() && !dialect_) about = absl::StrCat("DynamoDB JSON", about.empty() ? "" : ", ", about);
   if (!list_form_ && item_form_ && !item_form_->wrapper.empty()) {
     absl::StrAppend(&about, about.empty() ? "" : ", ", "each item in \"",
                     absl::StrJoin(item_form_->wrapper, "."), "\"");
@@ -111,7 +110,7 @@ std::optional<Record> JsonReader::TakeLine() {
   if (!line.ends_with('}')) return std::nullopt;
   absl::StatusOr<model::Item> item = parser_.ParseItem(line, item_form_->dialect);
   if (!item.ok()) return std::nullopt;
-  Record record{input_.line(), line.size(), std::move(item)};
+  Record record = Accept(line, *std::move(item));
   input_.Take(end);
   return record;
 }
@@ -241,7 +240,7 @@ JsonCut JsonReader::LookBeyond(JsonCut new_line) {
     const std::string_view text = input_.rest().substr(0, kLookBytes);
     const JsonCut cut = CutJson(text);
     if (cut.state == State::kWhole) {
-      return FindJsonProblem(text.substr(0, cut.end)) ? new_line : cut;
+      return FindJsonProblem(text.substr(0, cut.end), Dialect::kExact) ? new_line : cut;
     }
     if (cut.state != State::kGoesOn || text.size() == kLookBytes || !input_.More()) return new_line;
   }
@@ -282,7 +281,7 @@ std::optional<Record> JsonReader::TakeObject(JsonCut cut) {
     // A bracket that was never closed takes all that follows with it.
     std::string_view text = input_.rest();
     text = text.substr(0, text.find_last_not_of(" \t\r\n") + 1);
-    const std::optional<JsonProblem> problem = FindJsonProblem(text);
+    const std::optional<JsonProblem> problem = FindJsonProblem(text, Dialect::kExact);
     ended_ = true;
     if (problem && text.find('\n', problem->at) != std::string_view::npos) {
       return Wrong(problem->what, text, problem->at);
@@ -308,7 +307,7 @@ Record JsonReader::Parse(std::string_view object) {
   for (const std::string& name : form ? form->wrapper : std::vector<std::string>()) {
     const auto inner = FindMember(text, name);
     if (!inner) {
-      if (const auto problem = FindJsonProblem(object)) {
+      if (const auto problem = FindJsonProblem(object, Dialect::kExact)) {
         return Wrong(problem->what, object, problem->at);
       }
       return Wrong(absl::StrCat("there is no \"", name, "\" as in the objects before it"));
@@ -316,7 +315,7 @@ Record JsonReader::Parse(std::string_view object) {
     text = *inner;
   }
   absl::StatusOr<model::Item> item =
-      parser_.ParseItem(text, form ? form->dialect : dialect_.value_or(Dialect::kPlain));
+      parser_.ParseItem(text, form ? form->dialect : dialect_.value_or(Dialect::kExact));
   if (!item.ok()) {
     const size_t at = static_cast<size_t>(text.data() - object.data()) + parser_.problem().at;
     return Wrong(parser_.problem().what, object, at);
@@ -324,7 +323,19 @@ Record JsonReader::Parse(std::string_view object) {
   if (!form && item->Find("Keys") != nullptr && item->Find("Metadata") != nullptr) {
     return Wrong(kIncremental);
   }
-  return Record{input_.line(), object.size(), *std::move(item)};
+  return Accept(object, *std::move(item));
+}
+
+// Among plain values, {"N":"7"} may be a map, or a number that was written by mistake like this.
+Record JsonReader::Accept(std::string_view text, model::Item item) const {
+  const std::string name = as_it_stands_ || dialect_ || typed() ? "" : TypedLookalikeIn(item);
+  if (name.empty()) return Record{input_.line(), text.size(), std::move(item)};
+  return Wrong(
+      absl::StrCat(
+          "\"", name,
+          "\" looks like DynamoDB's JSON, but the file's first key does not. Write all values "
+          "in that form and add --typed, or add --format json to store it as a map"),
+      text);
 }
 
 Record JsonReader::Wrong(std::string what, std::string_view text, size_t at) const {

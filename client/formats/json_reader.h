@@ -25,6 +25,7 @@ class JsonReader : public Reader {
   std::optional<Record> Next() override;
   std::string About() const override;
   std::string Remark() const override { return remark_; }
+  bool typed() const override { return item_form_ && item_form_->dialect == Dialect::kTyped; }
 
  private:
   enum class Place { kTop, kList, kMembers };  // kMembers: in an object that holds the list.
@@ -39,6 +40,7 @@ class JsonReader : public Reader {
   std::optional<Record> TakeLine();
   std::optional<Record> TakeObject(JsonCut cut);
   Record Parse(std::string_view object);
+  Record Accept(std::string_view text, model::Item item) const;
   JsonCut Cut(bool item);
   JsonCut LookBeyond(JsonCut new_line);
   void NoteMember(const std::string& name, std::string_view value);

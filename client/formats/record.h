@@ -30,6 +30,8 @@ class Reader {
   virtual std::vector<std::string> Notes() const { return {}; }
   // A message after the last record, or "".
   virtual std::string Remark() const { return ""; }
+  // Whether the records so far were DynamoDB's JSON.
+  virtual bool typed() const { return false; }
 };
 
 }  // namespace fastpath::client::formats

@@ -28,23 +28,22 @@ void AppendQuoted(std::string& out, std::string_view text) {
   out += '"';
 }
 
-bool IsLossy(const Value& value) {
-  switch (value.type()) {
-    case Type::kBinary:
-    case Type::kStringSet:
-    case Type::kNumberSet:
-    case Type::kBinarySet:
-      return true;
-    case Type::kMap:
-      return !Lossy(value.map()).empty();
-    case Type::kList:
-      for (const model::Value& element : value.list()) {
-        if (IsLossy(element)) return true;
-      }
-      return false;
-    default:
-      return false;
+std::string ExactBytes(const std::string& bytes) {
+  return "b64\"" + absl::Base64Escape(bytes) + '"';
+}
+
+// Always on one line.
+std::string ExactSet(const Value& set) {
+  std::string text = "<<";
+  const auto next = [&text]() -> std::string& { return text.size() > 2 ? text += ", " : text; };
+  if (set.is(Type::kNumberSet)) {
+    for (const Number& number : set.numbers()) next() += number.ToString();
+  } else if (set.is(Type::kBinarySet)) {
+    for (const std::string& bytes : set.strings()) next() += ExactBytes(bytes);
+  } else {
+    for (const std::string& member : set.strings()) AppendQuoted(next(), member);
   }
+  return text + ">>";
 }
 
 }  // namespace
@@ -58,13 +57,6 @@ void AppendEscaped(std::string& out, std::string_view text) {
     AppendEscape(out, text[plain]);
     text.remove_prefix(plain + 1);
   }
-}
-
-std::string Lossy(const AttributeMap& item) {
-  for (const auto& [name, value] : item) {
-    if (IsLossy(value)) return name;
-  }
-  return "";
 }
 
 void JsonWriter::NewLine() {
@@ -128,8 +120,8 @@ JsonWriter& JsonWriter::Item(const AttributeMap& item, Dialect dialect) {
 }
 
 JsonWriter& JsonWriter::Value(const model::Value& value, Dialect dialect) {
-  if (dialect == Dialect::kPlain) {
-    Plain(value);
+  if (dialect != Dialect::kTyped) {
+    dialect == Dialect::kPlain ? Plain(value) : Exact(value);
     return *this;
   }
   BeginObject().Name(TypeName(value.type()));
@@ -176,6 +168,30 @@ void JsonWriter::Plain(const model::Value& value) {
       BeginArray();
       for (const model::Number& number : value.numbers()) Raw(number.ToString());
       EndArray();
+      return;
+  }
+}
+
+void JsonWriter::Exact(const model::Value& value) {
+  switch (value.type()) {
+    case Type::kBinary:
+      Raw(ExactBytes(value.text()));
+      return;
+    case Type::kMap:
+      Item(value.map(), Dialect::kExact);
+      return;
+    case Type::kList:
+      BeginArray();
+      for (const model::Value& element : value.list()) Exact(element);
+      EndArray();
+      return;
+    case Type::kStringSet:
+    case Type::kNumberSet:
+    case Type::kBinarySet:
+      Raw(ExactSet(value));
+      return;
+    default:
+      Plain(value);
       return;
   }
 }

@@ -1,5 +1,6 @@
-// Items as JSON, in two dialects:
+// Items as JSON, in three dialects:
 //   plain: string -> S, number -> N, true/false -> BOOL, null -> NULL, [] -> L, {} -> M
+//   exact: plain, with <<1, 2>> for a set and b64"AP8=" for B. With those it is not JSON.
 //   typed: DynamoDB's, which also has B and the sets: {"S":"x"} {"N":"1.50"}
 //          {"B":"base64"} {"BOOL":true} {"NULL":true} {"M":{..}} {"L":[..]}
 //          {"SS":[..]} {"NS":["1",..]} {"BS":["base64",..]}
@@ -15,7 +16,7 @@
 
 namespace fastpath::model {
 
-enum class Dialect { kPlain, kTyped };
+enum class Dialect { kPlain, kTyped, kExact };
 
 // Builds a JSON text. Calls follow JSON's grammar; `indent` 0: one line.
 class JsonWriter {
@@ -30,7 +31,7 @@ class JsonWriter {
   JsonWriter& Raw(std::string_view token);  // A number, or a literal.
   JsonWriter& Number(uint64_t number) { return Raw(std::to_string(number)); }
   JsonWriter& Bool(bool value) { return Raw(value ? "true" : "false"); }
-  // Plain writes B as base64 text and sets as arrays: see Lossy.
+  // Plain writes B as base64 text and sets as arrays, so they are read back as other types.
   JsonWriter& Value(const model::Value& value, Dialect dialect);
   JsonWriter& Item(const AttributeMap& item, Dialect dialect);
 
@@ -44,6 +45,7 @@ class JsonWriter {
   void NewLine();
   void Typed(const model::Value& value);
   void Plain(const model::Value& value);
+  void Exact(const model::Value& value);
   void Strings(const std::vector<std::string>& strings, bool binary);
 
   int indent_;
@@ -51,8 +53,5 @@ class JsonWriter {
   std::vector<bool> filled_;  // Per open bracket: has a member.
   bool after_name_ = false;
 };
-
-// The name of the first attribute that plain JSON cannot represent exactly; empty if none.
-std::string Lossy(const AttributeMap& item);
 
 }  // namespace fastpath::model

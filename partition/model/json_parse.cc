@@ -24,7 +24,8 @@ void AppendCodePoint(std::string& out, uint32_t point) {
   while (more-- > 0) out += static_cast<char>(0x80 | (point >> 6 * more & 0x3f));
 }
 
-// Requires valid JSON. Each method consumes one value, or notes a problem and returns false.
+// Requires that FindJsonProblem found nothing. Each method consumes one value, or notes a problem
+// and returns false.
 class JsonValueBuilder {
  public:
   JsonValueBuilder(std::string_view text, Dialect dialect) : text_(text), dialect_(dialect) {}
@@ -32,7 +33,7 @@ class JsonValueBuilder {
   const JsonProblem& problem() const { return problem_; }
 
   bool Any(Value& to, int depth) {
-    return dialect_ == Dialect::kPlain ? Plain(to, depth) : Typed(to, depth);
+    return dialect_ == Dialect::kTyped ? Typed(to, depth) : Plain(to, depth);
   }
 
   bool Members(AttributeMap& to, int depth) {
@@ -79,7 +80,9 @@ class JsonValueBuilder {
 
   // A number, true, false or null.
   std::string_view Word() {
-    const auto ends = [](char c) { return c <= ' ' || c == ',' || c == '}' || c == ']'; };
+    const auto ends = [](char c) {
+      return c <= ' ' || c == ',' || c == '}' || c == ']' || c == '>';
+    };
     while (at_ < text_.size() && !ends(text_[at_])) ++at_;
     return text_.substr(token_, at_ - token_);
   }
@@ -166,21 +169,41 @@ class JsonValueBuilder {
     return true;
   }
 
-  bool Set(char type, Value& to) {
-    if (!Open('[', 0)) return false;
+  bool SetOf(const std::vector<Value>& members, Value& to) {
+    if (members.empty()) return Fail("a set must have at least one member");
+    const Type type = members[0].type();
+    const bool scalar = type == Type::kString || type == Type::kNumber || type == Type::kBinary;
     std::vector<Number> numbers;
     std::vector<std::string> texts;
-    for (Value member; More();) {
-      if (!Quoted(type, member)) return false;
-      type == 'N' ? numbers.push_back(member.number()) : texts.push_back(member.text());
+    for (const Value& member : members) {
+      if (!scalar || !member.is(type))
+        return Fail("a set has only strings, only numbers or only binary values");
+      type == Type::kNumber ? numbers.push_back(member.number()) : texts.push_back(member.text());
     }
-    const size_t given = numbers.size() + texts.size();
-    if (given == 0) return Fail("a set must have at least one member");
-    to = type == 'N'   ? Value::NumberSet(std::move(numbers))
-         : type == 'S' ? Value::StringSet(std::move(texts))
-                       : Value::BinarySet(std::move(texts));
-    const size_t kept = type == 'N' ? to.numbers().size() : to.strings().size();
-    return kept == given || Fail("a member of the set occurs twice");
+    to = type == Type::kNumber   ? Value::NumberSet(std::move(numbers))
+         : type == Type::kString ? Value::StringSet(std::move(texts))
+                                 : Value::BinarySet(std::move(texts));
+    const size_t kept = type == Type::kNumber ? to.numbers().size() : to.strings().size();
+    return kept == members.size() || Fail("a member of the set occurs twice");
+  }
+
+  bool TypedSet(char type, Value& to) {
+    if (!Open('[', 0)) return false;
+    std::vector<Value> members;
+    while (More()) {
+      if (!Quoted(type, members.emplace_back())) return false;
+    }
+    return SetOf(members, to);
+  }
+
+  bool ExactSet(Value& to, int depth) {
+    at_ += 2;
+    std::vector<Value> members;
+    while (Peek() != '>') {
+      if (!Plain(members.emplace_back(), depth)) return false;
+    }
+    at_ += 2;
+    return SetOf(members, to);
   }
 
   bool Plain(Value& to, int depth) {
@@ -191,6 +214,11 @@ class JsonValueBuilder {
         return Map(to, depth);
       case '[':
         return List(to, depth);
+      case '<':
+        return ExactSet(to, depth);
+      case 'b':
+        at_ += 3;
+        return Quoted('B', to);
       case 't':
       case 'f':
         return Truth(to);
@@ -215,7 +243,7 @@ class JsonValueBuilder {
 
   bool Content(std::string_view type, Value& to, int depth) {
     if (type == "S" || type == "N" || type == "B") return Quoted(type[0], to);
-    if (type == "SS" || type == "NS" || type == "BS") return Set(type[0], to);
+    if (type == "SS" || type == "NS" || type == "BS") return TypedSet(type[0], to);
     if (type == "M") return Map(to, depth);
     if (type == "L") return List(to, depth);
     if (type == "BOOL") return Truth(to);
@@ -237,14 +265,14 @@ std::optional<JsonProblem> ParseJsonValue(std::string_view text, Dialect dialect
   if (text.find_first_not_of(" \t\r\n") == std::string_view::npos) {
     return JsonProblem{"a value is missing", text.size()};
   }
-  if (auto problem = FindJsonProblem(text, kItemJsonDepthLimit)) return problem;
+  if (auto problem = FindJsonProblem(text, dialect, kItemJsonDepthLimit)) return problem;
   JsonValueBuilder builder(text, dialect);
   if (!builder.Any(value, 0)) return builder.problem();
   return std::nullopt;
 }
 
 std::optional<JsonProblem> ParseJsonItem(std::string_view text, Dialect dialect, Item& item) {
-  if (auto problem = FindJsonProblem(text, kItemJsonDepthLimit)) return problem;
+  if (auto problem = FindJsonProblem(text, dialect, kItemJsonDepthLimit)) return problem;
   JsonValueBuilder builder(text, dialect);
   if (!builder.Members(item, 0)) return builder.problem();
   return std::nullopt;

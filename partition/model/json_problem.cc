@@ -22,7 +22,8 @@ bool IsInJsonWord(char c) {
 // Recursive descent that ends at the first problem.
 class JsonChecker {
  public:
-  JsonChecker(std::string_view text, int depth_limit) : text_(text), depth_limit_(depth_limit) {}
+  JsonChecker(std::string_view text, Dialect dialect, int depth_limit)
+      : text_(text), exact_(dialect == Dialect::kExact), depth_limit_(depth_limit) {}
 
   std::optional<JsonProblem> Run() {
     if (!IsUtf8(text_)) return NotUtf8();
@@ -60,6 +61,7 @@ class JsonChecker {
   }
   char Next() const { return at_ < text_.size() ? text_[at_] : '\0'; }
   bool Ended() const { return at_ >= text_.size(); }
+  bool At(std::string_view token) const { return text_.substr(at_).starts_with(token); }
   std::string_view Word() const {
     size_t end = at_;
     while (end < text_.size() && IsInJsonWord(text_[end])) ++end;
@@ -101,6 +103,8 @@ class JsonChecker {
     if (c == '{') return Object(depth);
     if (c == '[') return List(depth);
     if (c == '"') return Text();
+    if (exact_ && At("<<")) return Set(depth);
+    if (exact_ && At("b64\"")) return at_ += 3, Text();
     if (!NoQuotes()) return false;
     const std::string_view word = Word();
     if (word.empty()) return Fail(absl::StrCat("a value is missing before ", Here()));
@@ -261,7 +265,23 @@ class JsonChecker {
     }
   }
 
+  bool Set(int depth) {
+    at_ += 2;
+    SkipSpace();
+    if (At(">>")) return Fail("a set must have at least one member");
+    while (Value(depth + 1)) {
+      SkipSpace();
+      if (At(">>")) return at_ += 2, true;
+      if (Next() != ',') {
+        return Fail(absl::StrCat("a comma or >> is expected, and here is ", Here()));
+      }
+      ++at_;
+    }
+    return false;
+  }
+
   std::string_view text_;
+  bool exact_;
   int depth_limit_;
   size_t at_ = 0;
   std::optional<JsonProblem> problem_;
@@ -269,8 +289,9 @@ class JsonChecker {
 
 }  // namespace
 
-std::optional<JsonProblem> FindJsonProblem(std::string_view text, int depth_limit) {
-  return JsonChecker(text, depth_limit).Run();
+std::optional<JsonProblem> FindJsonProblem(std::string_view text, Dialect dialect,
+                                           int depth_limit) {
+  return JsonChecker(text, dialect, depth_limit).Run();
 }
 
 std::string DescribeJsonProblem(const JsonProblem& problem, std::string_view text) {

@@ -6,6 +6,8 @@
 #include <string>
 #include <string_view>
 
+#include "partition/model/json.h"
+
 namespace fastpath::model {
 
 struct JsonProblem {
@@ -15,8 +17,8 @@ struct JsonProblem {
 
 inline constexpr int kJsonDepthLimit = 1000;  // Items have a lower one.
 
-// Returns nothing if the text is one valid JSON value.
-std::optional<JsonProblem> FindJsonProblem(std::string_view text,
+// Returns nothing if the text is one valid JSON value, or one value of the exact dialect.
+std::optional<JsonProblem> FindJsonProblem(std::string_view text, Dialect dialect,
                                            int depth_limit = kJsonDepthLimit);
 
 // A message with the problem's byte, or its line if the text has several.

@@ -323,8 +323,7 @@ TEST_F(CliTest, WhatToGoOnWithCanBePasted) {
   ASSERT_EQ(Fastpath("table create log --partition-key id:S --sort-key at:B").code, 0);
   for (const auto& [at, text] : std::vector<std::pair<model::Value, std::string>>{
            {model::Value::String("it's"), R"(more: --start-after '{"at":"it\u0027s","id":"a"}')"},
-           {model::Value::Binary("it"),
-            R"(more: --typed --start-after '{"at":{"B":"aXQ="},"id":{"S":"a"}}')"}}) {
+           {model::Value::Binary("it"), R"(more: --start-after '{"at":b64"aXQ=","id":"a"}')"}}) {
     server.Intercept([at = at](const api::Request& request, api::Reply& reply) {
       if (!request.has_query()) return false;
       *reply.mutable_page()->mutable_last_key() = Key("log", "a", at).ToProto();
@@ -766,7 +765,7 @@ TEST_F(CliTest, ImportReadsWhatPeopleHave) {
   EXPECT_THAT(run.out, HasSubstr("DynamoDB JSON"));
   EXPECT_EQ(Fastpath(R"(item get books --key '"x"')").code, 0);
   run = Fastpath("import books --types id:S", R"(echo '{"id":"y"}' |)");
-  EXPECT_THAT(run.out, HasSubstr("--types is ignored"));
+  EXPECT_THAT(run.out, HasSubstr("are for CSV"));
   run = Fastpath("import books --types stock:X " + csv);
   EXPECT_EQ(run.code, 2);
   EXPECT_THAT(run.out, HasSubstr("\"stock:X\" is not COLUMN:TYPE"));
@@ -882,12 +881,12 @@ TEST_F(CliTest, ListsMayHaveSpaces) {
   EXPECT_THAT(wrong.out, HasSubstr("\"node 2:7400\""));
 }
 
-TEST_F(CliTest, PlainExportRefusesWhatItCannotHold) {
+TEST_F(CliTest, AnExportKeepsBytes) {
   CreateTable();
   EXPECT_EQ(Fastpath(R"(--typed item put books '{"id":{"S":"a"},"b":{"B":"AAE="}}')").code, 0);
   Ran plain = Fastpath("export books");
-  EXPECT_EQ(plain.code, 1);
-  EXPECT_THAT(plain.out, HasSubstr("--typed"));
+  EXPECT_EQ(plain.code, 0);
+  EXPECT_THAT(plain.out, HasSubstr(R"("b":b64"AAE=")"));
   EXPECT_THAT(Fastpath("--typed export books").out, HasSubstr(R"("b":{"B":"AAE="})"));
 }
 

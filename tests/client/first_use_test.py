@@ -193,7 +193,7 @@ class Totals(WithNode):
         lines = re.findall(r"line (\d+): .*only (?:to total|totals) the", done.stderr)
         return done.returncode, json.loads(done.stdout)["imported"], [int(line) for line in lines]
 
-    def test_totals_are_imported_with_a_warning(self) -> None:
+    def test_totals_are_refused(self) -> None:
         for text, line in {
                 "id,n\na,1\nb,2\nTotal,3": 4,
                 "id,n\r\na,1\r\nb,2\r\nTOTAL:,3\r\n,\r\n\r\n": 4,
@@ -206,13 +206,17 @@ class Totals(WithNode):
                 "id,n\na,1\nb,2\nSubtotal a,3\nc,4\nd,5\nSubtotal c,9\nTotal,12\n": 8,
                 "id,n,price\na,12,3.25\nb,7,10.5\nc,4,1.1\nall,23,14.85\n": 5,
                 "id,name,n\na,x,12\nb,y,7\nc,z,4\nall,,23\n": 5,
-                '{"id":"a","n":0.1}\n{"id":"b","n":0.2}\n{"id":"total","n":0.30000000000000004}\n\n': 3,
-                '{"id":{"S":"a"},"n":{"N":"1"}}\n{"id":{"S":"Total"},"n":{"N":"1"}}\n': 2}.items():
+                '{"id":"a","n":0.1}\n{"id":"b","n":0.2}\n{"id":"total","n":0.30000000000000004}\n\n': 3}.items():
             with self.subTest(text):
-                self.assertEqual(self.imported(text), (0, line - text.startswith("id"), [line]))
+                above = line - 1 - text.startswith("id")
+                self.assertEqual(self.imported(text), (1, above, [line]))
+                self.assertEqual(self.imported(text, "--totals", "skip"), (0, above, []))
+                self.assertEqual(self.imported(text, "--totals", "keep"), (0, above + 1, []))
+        self.assertEqual(self.imported('{"id":{"S":"a"},"n":{"N":"1"}}\n{"id":{"S":"Total"},"n":{"N":"1"}}\n'), (0, 2, []))
 
     def test_totals_that_are_no_item_stay_errors(self) -> None:
         self.assertEqual(self.imported("id,n\na,1\nb,2\n,3\n\n"), (1, 2, [4]))
+        self.assertEqual(self.imported("id,n\na,1\nb,2\n,3\n", "--totals", "skip"), (0, 2, []))
         self.assertEqual(self.imported("id,n\na,1\nb,2\n,3\n", "--continue-on-error"), (1, 2, [4]))
         self.assertEqual(self.imported("id,n,note\na,1,x\nb,2,y\nTotal,3\n"), (1, 2, [4]))
         self.assertEqual(self.imported("id,n\n1,1\n2,2\nTotal,3\n", table="numbered"), (1, 2, [4]))
@@ -226,14 +230,12 @@ class Totals(WithNode):
             with self.subTest(text):
                 self.assertEqual(self.imported(text), (0, text.count("\n") - 1, []))
 
-    def test_each_file_has_its_own_sums_and_the_remedy_works(self) -> None:
+    def test_each_file_has_its_own_sums(self) -> None:
         first, second = self.here / "first.csv", self.here / "second.csv.gz"
         first.write_text("id,n\na,1\nb,2\n")
         second.write_bytes(gzip.compress(b"Sales\nid,n\nc,3\nd,4\nAl's total,7\n"))
-        (warning,) = self.node.run("import", "sheet", "--quiet", first, second).stderr.splitlines()
-        self.assertIn(f"warning: {second}, line 5: ", warning)
-        self.do("item get sheet --key \"Al's total\"")
-        self.do(warning.partition(": fastpath ")[2])
+        (error,) = self.node.run("import", "sheet", "--quiet", first, second).stderr.splitlines()
+        self.assertIn(f"error: {second}, line 5: ", error)
         self.refused("item get sheet --key \"Al's total\"", "no such item")
 
 

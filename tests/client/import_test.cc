@@ -158,15 +158,16 @@ TEST(ImportJson, DynamoDbJsonIsRecognisedByTheKey) {
 }
 
 TEST(ImportJson, WhatOnlyLooksLikeDynamoDbJsonIsAnItem) {
-  EXPECT_THAT(Json(R"({"id":"a","v":{"S":"x"}})").items,
+  EXPECT_THAT(Json(R"({"id":"a","v":{"S":"x"}})").items, ElementsAre(HasSubstr("--format json")));
+  EXPECT_THAT(Json(R"({"id":"a","v":{"S":"x"}})", ImportedBooks(), std::nullopt, true).items,
               ElementsAre(R"({"id":{"S":"a"},"v":{"M":{"S":{"S":"x"}}}})"));
   EXPECT_THAT(Json(R"({"id":"o","Items":[{"id":"a"}]})").items,
               ElementsAre(R"({"Items":{"L":[{"M":{"id":{"S":"a"}}}]},"id":{"S":"o"}})"));
   EXPECT_THAT(Json(R"({"Item":{"id":"a"},"id":"o"})").items,
               ElementsAre(R"({"Item":{"M":{"id":{"S":"a"}}},"id":{"S":"o"}})"));
-  // If a file begins with plain items, later items are plain too, whatever they look like.
+  // If a file begins with plain items, a later one cannot be typed.
   EXPECT_THAT(Json("{\"id\":\"a\"}\n{\"id\":{\"S\":\"b\"}}").items[1],
-              R"({"id":{"M":{"S":{"S":"b"}}}})");
+              HasSubstr("2: \"id\" looks like"));
   api::Table table = ImportedBooks();
   table.mutable_partition_key()->set_name("Item");
   EXPECT_THAT(Json(R"({"Item":{"S":"x"}})", table).items, ElementsAre(R"({"Item":{"S":"x"}})"));
@@ -385,17 +386,20 @@ Files Members(const std::string& text, const std::vector<std::string>& types = {
   return Csv(text, types, Decimal::kUnknown, "", table);
 }
 
-TEST(ImportCsv, AColumnLikeAKeyGetsItsNameAndOthersAWarning) {
+TEST(ImportCsv, AColumnLikeAKeyGetsItsNameAndOthersNeedAType) {
   for (const std::string key : {"USER_ID", "User ID", "userId", "user-id\u00a0", "\ufeffUser_id"}) {
-    const Files files = Members("Expires;GRÖßE;" + key + ";Zip\n5;42;7;1\n", {"zip : s"});
+    const Files files =
+        Members("Expires;GRÖßE;" + key + ";Zip\n5;42;7;1\n", {"zip : s", "Expires:N", "GRÖßE:N"});
     EXPECT_THAT(
         files.items,
         ElementsAre(
             R"({"Expires":{"N":"5"},"GRÖßE":{"N":"42"},"Zip":{"S":"1"},"user_id":{"S":"7"}})"));
     EXPECT_THAT(files.notes, ElementsAre(HasSubstr(key + R"(" is taken for "user_id")"),
-                                         HasSubstr("index by_size"), HasSubstr("TTL attribute"),
+
                                          HasSubstr(R"("zip" is taken for the column "Zip")")));
   }
+  EXPECT_THAT(Members("user_id,GRÖßE\na,1\n").items, ElementsAre(HasSubstr("index by_size")));
+  EXPECT_THAT(Members("user_id,Expires\na,1\n").items, ElementsAre(HasSubstr("TTL attribute")));
   EXPECT_THAT(Csv("ID,id\n1,a\n").items, ElementsAre(R"({"ID":{"N":"1"},"id":{"S":"a"}})"));
   EXPECT_THAT(Csv("n, \"id\" \n1, a\n").items, ElementsAre(kA));
 }
@@ -423,12 +427,10 @@ TEST(ImportCsv, TitlesAndItemsAreNotTakenForTheHeader) {
 }
 
 TEST(ImportCsv, ColumnsThatBecomeTextsAreTold) {
-  EXPECT_THAT(
-      Members("user_id,price,size,zip,expires\na,$7.25,M,94105,May\nb,$8,42,02134,\n").notes,
-      ElementsAre(R"x(texts: price ("$7.25"), size ("M"), zip ("02134"), expires ("May"))x",
-                  HasSubstr(R"("42" in line 3 is a number, but "M" in line 2 is not)"),
-                  HasSubstr(R"("02134" in line 3 is written like an id)"),
-                  HasSubstr("will not expire")));
+  EXPECT_THAT(Members("user_id,price,size,zip\na,$7.25,M,94105\nb,$8,42,02134\n").notes,
+              ElementsAre(R"x(texts: price ("$7.25"), size ("M"), zip ("02134"))x",
+                          HasSubstr(R"("42" in line 3 is a number, but "M" in line 2 is not)"),
+                          HasSubstr(R"("02134" in line 3 is written like an id)")));
 }
 
 TEST(ImportCsv, BlanksAroundANumberDoNotCount) {

@@ -1,4 +1,4 @@
-// Items as JSON: digits kept, both dialects, errors with their place.
+// Items as JSON: digits kept, all dialects, errors with their place.
 #include "client/formats/json.h"
 
 #include <gmock/gmock.h>
@@ -179,10 +179,15 @@ TEST(Json, WriterIndents) {
             "{\n  \"a\": 1,\n  \"e\": [],\n  \"l\": [\n    1,\n    2\n  ]\n}");
 }
 
-TEST(Json, LossyNamesWhatPlainCannotGiveBack) {
-  EXPECT_EQ(Lossy(MakeItem({{"a", 1}, {"m", Map({{"k", List({"x"})}})}})), "");
-  EXPECT_EQ(Lossy(MakeItem({{"a", 1}, {"m", Map({{"k", StringSet({"x"})}})}})), "m");
-  EXPECT_EQ(Lossy(MakeItem({{"b", Binary("x")}})), "b");
+TEST(Json, TheExactDialectKeepsSetsAndBytes) {
+  const Item item = MakeItem({{"b", Binary("x")}, {"m", Map({{"k", StringSet({">>", "y"})}})}});
+  const std::string text = R"({"b":b64"eA==","m":{"k":<<">>", "y">>}})";
+  EXPECT_EQ(JsonWriter().Item(item, Dialect::kExact).text(), text);
+  JsonParser parser;
+  EXPECT_EQ(*parser.ParseItem(text, Dialect::kExact), item);
+  EXPECT_FALSE(parser.ParseItem(text, Dialect::kPlain).ok());
+  EXPECT_THAT(*parser.SplitObject(text),
+              ElementsAre(Pair("b", R"(b64"eA==")"), Pair("m", R"({"k":<<">>", "y">>})")));
 }
 
 }  // namespace

@@ -21,11 +21,11 @@ void Item(std::string_view text, Dialect dialect) {
       parser.ParseItem(JsonWriter().Item(*item, Dialect::kTyped).text(), Dialect::kTyped);
   FUZZ_CHECK(typed.ok() && *typed == *item);
   const std::string plain = JsonWriter(2).Item(*item, Dialect::kPlain).text();
-  const auto again = parser.ParseItem(plain, Dialect::kPlain);
-  FUZZ_CHECK(again.ok());
-  // Lossy need not report items that servers refuse, such as one with an empty name.
-  const bool valid = model::ValidateItem(model::EncodeItem(*item)).ok();
-  FUZZ_CHECK(!valid || !client::formats::Lossy(*item).empty() || *again == *item);
+  FUZZ_CHECK(parser.ParseItem(plain, Dialect::kPlain).ok());
+  const auto exact =
+      parser.ParseItem(JsonWriter(2).Item(*item, Dialect::kExact).text(), Dialect::kExact);
+  FUZZ_CHECK(exact.ok());
+  FUZZ_CHECK(!model::ValidateItem(model::EncodeItem(*item)).ok() || *exact == *item);
   const auto parts = parser.SplitObject(text);  // The same in parts.
   FUZZ_CHECK(parts.ok() && parts->size() == item->size());
   for (const auto& [name, part] : *parts) {
@@ -58,7 +58,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   std::string_view in = AsText(data, size);
   const uint8_t choice = TakeByte(in);
   Split(in);
-  const Dialect dialect = (choice & 1) != 0 ? Dialect::kTyped : Dialect::kPlain;
+  const Dialect dialect = (choice & 1) != 0 ? Dialect::kTyped : Dialect::kExact;
   (choice & 2) != 0 ? Value(in, dialect) : Item(in, dialect);
   return 0;
 }

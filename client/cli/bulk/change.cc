@@ -2,7 +2,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <cstdio>
 #include <iostream>
 #include <utility>
@@ -20,6 +19,8 @@
 #include "client/cli/schema.h"
 #include "client/cli/surprises.h"
 #include "partition/expression/evaluate.h"
+#include "partition/model/codec.h"
+#include "partition/model/index.h"
 #include "partition/model/printable.h"
 
 namespace fastpath::client::cli {
@@ -28,13 +29,14 @@ namespace {
 class BulkChange {
  public:
   BulkChange(Context& context, const api::Table& table, const std::optional<Update>& update,
-             const std::string& save, uint64_t count)
+             const std::string& save, const BulkMatches& matches)
       : context_(context),
         table_(table),
         update_(update),
         save_(save),
-        count_(count),
-        progress_(update ? "updating" : "deleting", count, context.json) {}
+        count_(matches.count + matches.spared),
+        progress_(update ? "updating" : "deleting", count_, context.json),
+        spared_(matches.spared) {}
 
   Exit Run(ItemSpool& matches) {
     CatchBulkInterrupts();
@@ -74,14 +76,9 @@ class BulkChange {
     if (stop_) return;
     const auto results =
         RunDespiteBudget<WriteAnswer>(batch.size(), [&](size_t i) { return Write(batch[i]); });
-    // A table that refuses every write, such as one with protected attributes, is reported once.
-    const bool all_invalid = std::ranges::all_of(results, [](const auto& result) {
-      return result.refused() && result.code() == api::INVALID;
-    });
-    if (all_invalid && written_ == 0) stop_ = results.front().failure();
     for (size_t i = 0; i < batch.size(); ++i) {
       batch[i].state = SavedChange::State::kNotWritten;
-      if (!all_invalid || !stop_) Note(results[i], batch[i]);
+      Note(results[i], batch[i]);
     }
     if (!save_.empty()) Check(file_.AddOutcome(batch));
     progress_.Show(written_, written_ + spared_);
@@ -123,7 +120,10 @@ class BulkChange {
       change.new_version = result->version;
       ++written_;
     } else if (ConcernsOneItem(result.failure())) {
-      Spare(change.before, WhyRefused(result.failure()));
+      // A table with protected attributes refuses all items with the same long message.
+      const std::string why = WhyRefused(result.failure());
+      const bool again = std::exchange(last_refusal_, why) == why && result.code() == api::INVALID;
+      Spare(change.before, again ? "refused like the last one" : why);
     } else if (result.unknown()) {
       change.state = SavedChange::State::kUnknown;
       progress_.Clear();
@@ -172,45 +172,22 @@ class BulkChange {
   Progress progress_;
   UndoWriter file_;
   std::optional<Failure> stop_;
+  std::string last_refusal_;
   uint64_t written_ = 0;
-  uint64_t spared_ = 0;
+  uint64_t spared_;
   uint64_t unknown_ = 0;
 };
 
-// `status <> "test"` holds for every item, and so does a mistyped name.
-bool CheckUnseenNames(const BulkMatches& matches, const Conjuncts& where, const std::string& text) {
-  if (matches.count == 0) return true;
-  const std::vector<std::string> strings = NamesInPlaceOfStrings(where, text);
-  const api::Condition all = partiql::AllOf(where);
-  for (const api::Condition* test : TestsOf(all)) {
-    if (test->has_exists() || test->has_not_exists()) continue;
-    for (const std::string_view view : expression::AttributesOf(*test)) {
-      const std::string name(view);
-      if (!matches.unseen.contains(name)) continue;
-      if (std::ranges::count(strings, name) > 0) {
-        PrintError(absl::StrCat("--where: no matching item has the attribute ", name,
-                                ", so nothing was changed"));
-        return false;
-      }
-      PrintWarning(absl::StrCat("no matching item has the attribute ", name));
-    }
-  }
-  for (const std::string& path : matches.mistaken.UnseenInnerPaths())
-    PrintWarning("no matching item has the path " + path);
-  return true;
-}
-
-// A negated test with a wrong type or name matches the very items that it should spare.
-bool CheckExclusions(const MistakenTests& mistaken) {
-  const std::string twin = mistaken.ExcludedTwin();
-  const std::string misspelling = mistaken.Misspelling(/*only_excluding=*/true);
-  if (!twin.empty()) {
-    PrintError("--where: nothing was changed, since a matching item has " + twin);
-  } else if (!misspelling.empty()) {
-    PrintError(absl::StrCat("--where: nothing was changed, since all matching items lack ",
-                            misspelling, " If not, test it with IS MISSING"));
-  }
-  return twin.empty() && misspelling.empty();
+// An item that is older than an index may have a value that the index's key now forbids.
+std::string WhyIrreversible(const api::Table& table, const std::optional<Update>& update,
+                            const Item& item) {
+  if (table.indexes().empty()) return "";
+  Item after = update ? item : Item();
+  if (update && !expression::Apply(update->proto(), after).ok()) return "";
+  if (HasExpiredIn(table, after)) after = Item();
+  const absl::Status fits =
+      model::CheckIndexKeys(table, model::EncodeItem(item), model::EncodeItem(after));
+  return fits.ok() ? "" : absl::StrCat("an undo could not restore it: ", fits.message());
 }
 
 Exit AskBeforeChange(const Context& context, const BulkMatches& matches, bool updates, bool yes) {
@@ -288,21 +265,26 @@ Exit ChangeMatches(Context& context, const std::string& table, const std::string
       arguments.index.empty() ? nullptr : IndexNamed(*described, arguments.index);
   if (index == nullptr && !arguments.index.empty()) return kRefused;
   if (exit = CheckBulkChange(*described, update, arguments.save); exit != kOk) return exit;
-  const api::Condition all = partiql::AllOf(*conjuncts);
-  BulkMatches matches(all);
-  const Result<Nothing> found =
-      FindMatches(context.client(), *described, index, *conjuncts, matches);
-  if (!found.ok()) return Report(context, found.failure());
-  if (!CheckUnseenNames(matches, *conjuncts, where) || !CheckExclusions(matches.mistaken))
-    return kRefused;
-  WarnOfWhere(context, table, all, matches.count > 0);
+  const auto obstacle = [&](const Item& item) {
+    return arguments.save.empty() ? "" : WhyIrreversible(*described, update, item);
+  };
+  BulkMatches matches;
+  if (exit = FindMatches(context, *described, index, *conjuncts, obstacle, matches); exit != kOk) {
+    PrintNote("nothing was changed");
+    return exit;
+  }
+  if (matches.spared > 0) {
+    PrintNote(absl::StrCat("The ", Thousands(matches.spared),
+                           " items above match too, but stay as they are. "
+                           "To change them for good, leave out --save."));
+  }
   if (matches.count > 0) {
     NoteOtherStores(*described);
     if (update) WarnOfExpiry(context, table, *update);
   }
   if (exit = AskBeforeChange(context, matches, update.has_value(), arguments.yes); exit != kOk)
     return exit;
-  return BulkChange(context, *described, update, arguments.save, matches.count).Run(matches.spool);
+  return BulkChange(context, *described, update, arguments.save, matches).Run(matches.spool);
 }
 
 }  // namespace fastpath::client::cli

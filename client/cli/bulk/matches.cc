@@ -7,6 +7,7 @@
 
 #include "client/cli/bulk/steps.h"
 #include "client/cli/progress.h"
+#include "client/cli/where_check.h"
 #include "client/pages.h"
 #include "partition/expression/evaluate.h"
 
@@ -17,76 +18,117 @@ Failure RefusalOf(const absl::Status& status) {
   return {Outcome::kRefused, api::INVALID, std::string(status.message())};
 }
 
-// Their pages have only the table's keys.
-template <class Options>
-Options KeyReads(const api::Table& table, const api::Index* index, Options options,
-                 Conjuncts filter) {
-  for (const api::KeyAttribute* key : model::KeySchema(table).All()) {
-    options.projection.push_back(Path({key->name()}));
-  }
-  if (index != nullptr) options.Index(index->name()).Eventual(index->async());
-  options.filter = ConditionOf(std::move(filter));
-  return options;
-}
+class MatchSearch {
+ public:
+  MatchSearch(Context& context, const api::Table& table, const api::Index* index,
+              const Conjuncts& where, const BulkObstacle& obstacle, BulkMatches& matches)
+      : context_(context),
+        table_(table),
+        index_(index),
+        where_(where),
+        all_(partiql::AllOf(where)),
+        obstacle_(obstacle),
+        matches_(matches),
+        check_(where),
+        progress_("searching " + table.name(), 0, false) {}
 
-// A page has no versions, so each candidate is read once more, and tested again.
-Result<Nothing> NoteMatches(Client& client, const api::Table& table, const api::Condition& where,
-                            std::span<const Item> keys, BulkMatches& matches) {
-  std::vector<const Item*> batch;
-  for (const Item& key : keys) batch.push_back(&key);
-  const Result<std::vector<GetAnswer>> read = ReadAgain(client, table, batch);
-  if (!read.ok()) return read.failure();
-  for (size_t i = 0; i < keys.size(); ++i) {
-    const GetAnswer& got = (*read)[i];
-    if (!got.item || !expression::Holds(where, *got.item)) continue;
-    std::erase_if(matches.unseen, [&](const std::string& name) { return got.item->Find(name); });
-    matches.mistaken.See(*got.item);
-    const absl::Status kept =
-        matches.spool.Add(MakeItem({{"key", Value::Map(keys[i])}, {"version", got.version}}));
-    if (!kept.ok()) return RefusalOf(kept);
-    ++matches.count;
+  Exit Run() {
+    const model::KeySchema schema = model::KeySchemaOf(table_, index_);
+    absl::StatusOr<KeyConditions> queries = QueriesFor(where_, schema);
+    if (!queries.ok()) return Report(context_, RefusalOf(queries.status()));
+    queries_ = *std::move(queries);
+    const auto probes = [this](const Condition& filter, uint32_t limit) {
+      return Reads([&](auto options) { return ProbeOptions(options, index_, filter, limit); });
+    };
+    if (const Exit exit = check_.Examine(context_, table_, schema, probes); exit != kOk)
+      return exit;
+    Conjuncts filter = where_;
+    if (queries_) TakeTestsOfKeys(filter, schema);
+    const Result<Nothing> searched = Search(ConditionOf(std::move(filter)));
+    progress_.Clear();
+    return searched.ok() ? check_.Verdict() : Report(context_, searched.failure());
   }
-  return Nothing();
-}
+
+ private:
+  // `complete` adds to the options of each query or scan.
+  template <class Complete>
+  std::vector<Pages> Reads(Complete complete) const {
+    const auto of = [&](auto options) {
+      if (index_ != nullptr) options.Index(index_->name()).Eventual(index_->async());
+      return complete(std::move(options));
+    };
+    if (!queries_) return {Pages(context_.client(), table_.name(), of(ScanOptions()))};
+    std::vector<Pages> reads;
+    for (const KeyCondition& query : *queries_)
+      reads.emplace_back(context_.client(), table_.name(), query.partition,
+                         of(QueryOptions(query.sort)));
+    return reads;
+  }
+
+  Result<Nothing> Search(const Condition& filter) {
+    std::vector<Path> only_keys;
+    const model::KeySchema schema(table_);
+    for (const api::KeyAttribute* key : schema.All()) only_keys.push_back(Path({key->name()}));
+    uint64_t examined = 0;
+    for (Pages& pages :
+         Reads([&](auto options) { return options.Filter(filter).Projection(only_keys); })) {
+      while (!pages.done()) {
+        const Result<Page> page = pages.Next().Wait();
+        if (!page.ok() && page.failure().throttled) continue;
+        if (!page.ok()) return page.failure();
+        for (std::span<const Item> keys = page->items; !keys.empty();) {
+          const size_t count = std::min(keys.size(), kBulkBatchItems);
+          if (Result<Nothing> noted = Note(keys.first(count)); !noted.ok()) return noted;
+          keys = keys.subspan(count);
+        }
+        progress_.Show(examined += page->scanned_count, 0);
+      }
+    }
+    if (!queries_ && index_ == nullptr) matches_.of_all = examined;
+    return Nothing();
+  }
+
+  // A page has no versions, so each candidate is read once more, and tested again.
+  Result<Nothing> Note(std::span<const Item> keys) {
+    std::vector<const Item*> batch;
+    for (const Item& key : keys) batch.push_back(&key);
+    const Result<std::vector<GetAnswer>> read = ReadAgain(context_.client(), table_, batch);
+    if (!read.ok()) return read.failure();
+    for (size_t i = 0; i < keys.size(); ++i) {
+      const GetAnswer& got = (*read)[i];
+      if (!got.item || !expression::Holds(all_, *got.item)) continue;
+      check_.See(*got.item);
+      if (const std::string why = obstacle_(*got.item); !why.empty()) {
+        progress_.Clear();
+        ListSpared(context_, table_, keys[i], "spared: " + why);
+        ++matches_.spared;
+        continue;
+      }
+      const absl::Status kept =
+          matches_.spool.Add(MakeItem({{"key", Value::Map(keys[i])}, {"version", got.version}}));
+      if (!kept.ok()) return RefusalOf(kept);
+      ++matches_.count;
+    }
+    return Nothing();
+  }
+
+  Context& context_;
+  const api::Table& table_;
+  const api::Index* const index_;
+  const Conjuncts& where_;
+  const api::Condition all_;
+  const BulkObstacle& obstacle_;
+  BulkMatches& matches_;
+  WhereCheck check_;
+  Progress progress_;
+  KeyConditions queries_;
+};
 
 }  // namespace
 
-Result<Nothing> FindMatches(Client& client, const api::Table& table, const api::Index* index,
-                            const Conjuncts& where, BulkMatches& matches) {
-  const model::KeySchema schema = model::KeySchemaOf(table, index);
-  const absl::StatusOr<KeyConditions> queries = QueriesFor(where, schema);
-  if (!queries.ok()) return RefusalOf(queries.status());
-  std::vector<Pages> reads;
-  Conjuncts filter = where;
-  if (queries->has_value()) {
-    TakeTestsOfKeys(filter, schema);
-    for (const KeyCondition& query : **queries) {
-      reads.emplace_back(client, table.name(), query.partition,
-                         KeyReads(table, index, QueryOptions(query.sort), filter));
-    }
-  } else {
-    reads.emplace_back(client, table.name(), KeyReads(table, index, ScanOptions(), filter));
-  }
-  const api::Condition all = partiql::AllOf(where);
-  for (const std::string_view name : expression::AttributesOf(all)) matches.unseen.emplace(name);
-  Progress progress("searching " + table.name(), 0, false);
-  uint64_t examined = 0;
-  for (Pages& pages : reads) {
-    while (!pages.done()) {
-      const Result<Page> page = pages.Next().Wait();
-      if (!page.ok() && page.failure().throttled) continue;
-      if (!page.ok()) return page.failure();
-      for (std::span<const Item> keys = page->items; !keys.empty();) {
-        const size_t count = std::min(keys.size(), kBulkBatchItems);
-        Result<Nothing> noted = NoteMatches(client, table, all, keys.first(count), matches);
-        if (!noted.ok()) return noted;
-        keys = keys.subspan(count);
-      }
-      progress.Show(examined += page->scanned_count, 0);
-    }
-  }
-  if (!queries->has_value() && index == nullptr) matches.of_all = examined;
-  return Nothing();
+Exit FindMatches(Context& context, const api::Table& table, const api::Index* index,
+                 const Conjuncts& where, const BulkObstacle& obstacle, BulkMatches& matches) {
+  return MatchSearch(context, table, index, where, obstacle, matches).Run();
 }
 
 }  // namespace fastpath::client::cli

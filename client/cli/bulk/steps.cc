@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/cli/schema.h"
 #include "partition/model/changes.h"
+#include "partition/model/expiry.h"
 
 namespace fastpath::client::cli {
 namespace {
@@ -50,6 +51,11 @@ Result<std::vector<GetAnswer>> ReadAgain(Client& client, const api::Table& table
   return Failure{Outcome::kRefused, api::INVALID, "the table was deleted and made anew meanwhile"};
 }
 
+bool HasExpiredIn(const api::Table& table, const Item& item) {
+  const Value* time = table.ttl_attribute().empty() ? nullptr : item.Find(table.ttl_attribute());
+  return time != nullptr && model::HasExpired(*time, NowSeconds(), table.ttl_grace_s());
+}
+
 Condition StillHasVersion(uint64_t version) {
   api::Condition condition;
   condition.set_item_version(version);
@@ -71,8 +77,7 @@ std::string WhyRefused(const Failure& failure) {
 void ListSpared(const Context& context, const api::Table& table, const Item& item,
                 const std::string& why) {
   const Item key = KeyItem(table, KeyOfBulkItem(table, item));
-  const Dialect dialect = Lossy(key).empty() ? context.dialect() : Dialect::kTyped;
-  PrintNote(absl::StrCat(JsonWriter().Item(key, dialect).text(), ": ", why));
+  PrintNote(absl::StrCat(JsonWriter().Item(key, context.dialect()).text(), ": ", why));
 }
 
 void NoteOtherStores(const api::Table& table) {

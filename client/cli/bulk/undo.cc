@@ -10,15 +10,9 @@
 #include "client/cli/bulk/steps.h"
 #include "client/cli/bulk/undo_file.h"
 #include "client/cli/progress.h"
-#include "partition/model/expiry.h"
 
 namespace fastpath::client::cli {
 namespace {
-
-bool HasExpiredIn(const api::Table& table, const Item& item) {
-  const Value* time = table.ttl_attribute().empty() ? nullptr : item.Find(table.ttl_attribute());
-  return time != nullptr && model::HasExpired(*time, NowSeconds(), table.ttl_grace_s());
-}
 
 // Returns "" if the item is as the change left it. Without a known outcome, its content must tell.
 std::string WhyNotUndone(const api::Table& table, const SavedChange& change, const GetAnswer& now) {

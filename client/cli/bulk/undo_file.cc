@@ -20,8 +20,9 @@
 namespace fastpath::client::cli {
 namespace {
 
-// Two items, of which each byte may take a dozen in typed JSON.
-constexpr size_t kUndoLineLimitBytes = 32 * model::kItemLimitBytes;
+// Two items. A number such as 1E+125 counts two bytes, and takes 135 in typed JSON.
+constexpr size_t kUndoLineLimitBytes = 2 * 128 * model::kItemLimitBytes;
+constexpr size_t kUndoPieceBytes = 16u << 10;
 
 using UndoMembers = std::map<std::string, std::string>;
 
@@ -140,15 +141,23 @@ absl::Status UndoReader::Damaged(absl::string_view why) const {
   return absl::InvalidArgumentError(absl::StrCat(path_, ": line ", line_, ": ", why));
 }
 
+absl::Status UndoReader::ReadLine() {
+  ++line_;
+  buffer_.clear();
+  for (char piece[kUndoPieceBytes]; buffer_.size() <= kUndoLineLimitBytes; file_.clear()) {
+    file_.getline(piece, sizeof piece);
+    if (file_.bad()) return Damaged("it cannot be read");
+    buffer_.append(piece, static_cast<size_t>(file_.gcount()) - (file_.good() ? 1 : 0));
+    if (file_.good() || file_.eof()) return absl::OkStatus();
+  }
+  return Damaged("it is too long");
+}
+
 // Skips blank lines. Empty at the end.
 absl::StatusOr<std::string> UndoReader::NextLine() {
   while (!file_.eof()) {
-    ++line_;
-    file_.getline(buffer_.data(), static_cast<std::streamsize>(buffer_.size()));
-    if (file_.bad()) return Damaged("it cannot be read");
-    if (file_.fail() && !file_.eof()) return Damaged("it is too long");
-    const auto bytes = static_cast<size_t>(file_.gcount()) - (file_.eof() ? 0 : 1);
-    std::string_view line(buffer_.data(), bytes);
+    if (absl::Status read = ReadLine(); !read.ok()) return read;
+    std::string_view line = buffer_;
     if (line.starts_with("\ufeff")) line.remove_prefix(3);
     line = formats::WithoutBlanks(line);
     if (line.empty()) continue;
@@ -162,7 +171,6 @@ absl::StatusOr<UndoOrigin> UndoReader::Open(const std::string& path) {
   path_ = path;
   file_.open(path, std::ios::binary);
   if (!file_.is_open()) return absl::NotFoundError(absl::StrCat("cannot read ", path));
-  buffer_.resize(kUndoLineLimitBytes);
   const absl::StatusOr<std::string> line = NextLine();
   if (!line.ok()) return line.status();
   const Item header = formats::JsonParser().ParseItem(*line, Dialect::kPlain).value_or(Item());

@@ -70,6 +70,7 @@ class UndoReader {
   bool cut() const { return cut_; }  // The file ended within a line, which was left out.
 
  private:
+  absl::Status ReadLine();  // Into `buffer_`.
   absl::StatusOr<std::string> NextLine();
   absl::Status Damaged(absl::string_view why) const;
 

@@ -272,7 +272,7 @@ Exit ShowHot(Context& context, size_t limit) {
     if (!result.ok()) return Report(context, result.failure());
     UseIdsOfMap(view->map, results.emplace_back(*std::move(result)));
   }
-  Heat heat = AddUp(results, context.dialect());
+  Heat heat = AddUp(results, context.output_dialect());
   Diagnose(heat, view->map.groups_size() - 1);
   heat.groups.resize(std::min(limit, heat.groups.size()));
   heat.keys.resize(std::min(limit, heat.keys.size()));

@@ -14,7 +14,6 @@
 #include "client/cli/import/files.h"
 #include "client/cli/import/importer.h"
 #include "client/cli/import/totals.h"
-#include "client/cli/surprises.h"
 #include "client/formats/csv_reader.h"
 #include "client/formats/input.h"
 #include "client/formats/json_cut.h"
@@ -32,10 +31,12 @@ struct ImportArguments {
   std::string encoding;
   std::vector<std::string> types;
   std::string decimal;
+  std::string totals;  // "keep" or "skip". Empty: a row of totals is refused.
   Importer::Options options;
 };
 
 constexpr int kFirstLines = 10;
+constexpr size_t kFootnoteRowsLimit = 20;  // Below a row of totals.
 constexpr size_t kRememberedKeys = 1u << 17;
 
 // Decides between JSON and CSV. JSON begins with a bracket, possibly after one stray line.
@@ -111,7 +112,6 @@ class Import {
     const bool json = arguments_.format == "json" ||
                       (arguments_.format == "auto" && IsJson(input, file.path.string()));
     if (!json) {
-      if (context_.typed) importer_.Remark("--typed is ignored: CSV takes its types from --types");
       static const std::map<std::string, formats::Decimal> kDecimals = {
           {"", formats::Decimal::kUnknown},
           {"point", formats::Decimal::kPoint},
@@ -119,8 +119,11 @@ class Import {
       return std::make_unique<formats::CsvReader>(input, table_, types_,
                                                   kDecimals.at(arguments_.decimal));
     }
-    if (!types_.empty()) importer_.Remark("--types is ignored: JSON has its own types");
-    if (!arguments_.decimal.empty()) importer_.Remark("--decimal is ignored: it is for CSV");
+    if (files_.list.size() == 1 && !(types_.empty() && arguments_.decimal.empty())) {
+      importer_.Fail(
+          1, "--types and --decimal are for CSV, and this is JSON, which has its own types");
+      return nullptr;
+    }
     return std::make_unique<formats::JsonReader>(
         input, table_, context_.typed ? std::optional(Dialect::kTyped) : std::nullopt,
         arguments_.format == "json");
@@ -134,9 +137,8 @@ class Import {
     for (const std::string& note : reader.Notes()) importer_.Remark(note);
   }
 
-  // Each warning comes once. Only some keys are remembered, so a rare repeat may go unnoticed.
-  void WarnOfItem(uint64_t line, const Item& item) {
-    if (!warned_of_types_) warned_of_types_ = WarnIfTyped(context_, "an item", item);
+  // The warning comes once. Only some keys are remembered, so a rare repeat may go unnoticed.
+  void WarnOfRepeatedKey(uint64_t line, const Item& item) {
     std::string key;
     for (const api::KeyAttribute* attribute : model::KeySchema(table_).All()) {
       const Value* value = item.Find(attribute->name());
@@ -149,6 +151,42 @@ class Import {
       importer_.Warn(line,
                      "an earlier item has the same key, so only the last one of them is kept");
     }
+  }
+
+  void ImportHeld() {
+    for (formats::Record& record : std::exchange(held_, {})) {
+      if (importer_.stopping()) return;
+      if (record.item.ok()) WarnOfRepeatedKey(record.line, *record.item);
+      importer_.Import(std::move(record));
+    }
+  }
+
+  // A row that has the sums so far waits until it is known whether it is the last.
+  void Take(formats::Record record, TotalsWatch* totals) {
+    const bool counts = totals != nullptr && totals->See(record);
+    if (counts || held_.size() > kFootnoteRowsLimit) ImportHeld();
+    const bool waits = counts ? totals->TotalledColumn().has_value() : !held_.empty();
+    held_.push_back(std::move(record));
+    if (!waits) ImportHeld();
+  }
+
+  void SettleTotals(const TotalsWatch& totals) {
+    if (held_.empty()) return;
+    const uint64_t line = held_.front().line;
+    held_.erase(held_.begin());
+    if (arguments_.totals == "skip") {
+      importer_.Remark(absl::StrCat("line ", line, " has the totals, and is left out"));
+    } else {
+      importer_.Fail(
+          line, absl::StrCat("this row seems only to total the rows above: its \"",
+                             totals.TotalledColumn().value_or(""),
+                             "\" is their sum. It was not imported. Add --totals skip, or --totals "
+                             "keep if it is an item",
+                             totals.has_subtotals()
+                                 ? ". Rows of subtotals above it count as items, so remove those"
+                                 : ""));
+    }
+    ImportHeld();
   }
 
   // A local file may be a pipe or standard input, which a store does not wait for.
@@ -167,6 +205,7 @@ class Import {
           1, explained ? std::string(input.status().message()) : "it cannot be read");
     }
     const std::unique_ptr<formats::Reader> reader = ReaderOf(file, **input);
+    if (reader == nullptr) return;
     TotalsWatch totals(table_);
     uint64_t records = 0;
     uint64_t text_bytes = 0;
@@ -176,18 +215,13 @@ class Import {
         return importer_.FailToRead((*input)->line(), (*input)->status());
       if (!record) break;
       if (records++ == 0) TellAbout(*reader);
-      totals.See(*record);
-      if (record->item.ok()) WarnOfItem(record->line, *record->item);
       text_bytes += record->bytes;
-      importer_.Import(*std::move(record));
+      // DynamoDB's JSON comes from a table, not from a spreadsheet.
+      Take(*std::move(record), reader->typed() || arguments_.totals == "keep" ? nullptr : &totals);
       importer_.ShowProgress(bytes_ + FileBytesOfRecords(**input, text_bytes));
     }
     bytes_ += (*input)->bytes_read();
-    // A row of totals often lacks the key, and then it has ended the import.
-    if (const std::string warning = totals.Warning();
-        !warning.empty() && !(importer_.stopping() && reader->Next())) {
-      importer_.Warn(totals.line(), warning);
-    }
+    if (!importer_.stopping()) SettleTotals(totals);
     if (importer_.stopping()) return;
     importer_.Remark(reader->Remark());
     const absl::Status whole = backup::CheckItemCount(file.items, records);
@@ -200,7 +234,7 @@ class Import {
   const api::Table& table_;
   const ImportFiles files_;
   Importer importer_;
-  bool warned_of_types_ = false;
+  std::vector<formats::Record> held_;  // A row that may be the totals, and those after it.
   bool warned_of_repeat_ = false;
   std::vector<size_t> key_hashes_ = std::vector<size_t>(kRememberedKeys);
   std::string about_;   // Describes the format that was recognised last.
@@ -249,8 +283,9 @@ Files may be compressed by gzip, have a byte order mark, or be in UTF-16.
 Columns in which all cells are numbers, or true and false, are read as such, unless
 --types says otherwise. Cells with leading zeros are texts. The types are printed.
 Maps and lists stay texts, unless their column is named: --types address:JSON.
+A heading may have the type too, as in zip:S. `export` writes such headings.
 A column "User ID" is taken for the key user_id, if no other column can be meant.
-A last row that only totals the others is read like any row, with a warning.)help";
+A last row that only totals the others is refused, unless --totals decides.)help";
 
 }  // namespace
 
@@ -270,11 +305,15 @@ void AddImport(CLI::App& app, Context& context, Exit& exit) {
       ->capture_default_str();
   command
       ->add_option("--types", arguments->types,
-                   "Types of CSV columns: COLUMN:TYPE,..., each S, N, B, BOOL or JSON")
+                   "Types of CSV columns: COLUMN:TYPE,..., each S, N, B, BOOL, JSON or ANY")
       ->delimiter(',')
       ->allow_extra_args(false);
   command->add_option("--decimal", arguments->decimal, "Decimal separator in CSV: point or comma")
       ->transform(CLI::IsMember({"point", "comma"}, CLI::ignore_case));
+  command
+      ->add_option("--totals", arguments->totals,
+                   "For a last row that totals the others: skip or keep")
+      ->transform(CLI::IsMember({"skip", "keep"}, CLI::ignore_case));
   command->add_option("--encoding", arguments->encoding,
                       "Text encoding, such as windows-1252 (default: detect UTF-8 or UTF-16)");
   command->add_flag("--continue-on-error", arguments->options.continue_on_error,

@@ -8,16 +8,15 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
-#include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
-#include "client/cli/key_text.h"
 #include "client/formats/csv_column.h"
 #include "client/formats/spelling.h"
-#include "partition/model/codec.h"
-#include "partition/model/key.h"
+#include "partition/model/key_schema.h"
 
 namespace fastpath::client::cli {
 namespace {
+
+using model::Value;
 
 constexpr size_t kSummedColumnsLimit = 256;
 constexpr size_t kSummedNameLimitBytes = 255;
@@ -61,14 +60,16 @@ std::optional<TotalsWatch::Amount> AmountOf(const Value& value) {
 
 }  // namespace
 
-void TotalsWatch::See(const formats::Record& record) {
+bool TotalsWatch::See(const formats::Record& record) {
   Row row = RowOf(record);
-  if (!row.amounts.empty()) AddUp(std::exchange(last_, std::move(row)));
+  if (row.amounts.empty()) return false;
+  AddUp(std::exchange(last_, std::move(row)));
+  return true;
 }
 
 TotalsWatch::Row TotalsWatch::RowOf(const formats::Record& record) const {
   const model::KeySchema keys(table_);
-  Row row{.line = record.line};
+  Row row;
   size_t key_cells = 0;
   for (const auto& [name, value] : record.item.ok() ? *record.item : record.cells) {
     const bool text = value.is(model::Type::kString);
@@ -81,7 +82,6 @@ TotalsWatch::Row TotalsWatch::RowOf(const formats::Record& record) const {
     row.only_says_total = row.only_says_total || label == formats::TotalLabel::kWhole;
     if (keys.Has(name)) {
       ++key_cells;
-      if (record.item.ok()) row.key.Set(name, value);
     } else if (const std::optional<Amount> amount = AmountOf(value); !amount) {
       ++row.texts;
     } else if (row.amounts.size() < kSummedColumnsLimit && name.size() <= kSummedNameLimitBytes) {
@@ -144,18 +144,6 @@ std::optional<std::string> TotalsWatch::TotalledColumn() const {
     column = name;
   }
   return digits >= kUnlabelledDigits ? column : std::nullopt;
-}
-
-std::string TotalsWatch::Warning() const {
-  const std::optional<std::string> column = TotalledColumn();
-  if (!column) return "";
-  const std::string finding = absl::StrCat("this row seems only to total the rows above: its \"",
-                                           *column, "\" is their sum. If so, remove the line");
-  if (!model::KeyOfItem(table_, model::EncodeItem(last_.key)).ok()) return finding;
-  const bool typed = !Lossy(last_.key).empty();
-  return absl::StrCat(finding, ", and the item that it became: fastpath item delete ",
-                      table_.name(), typed ? " --typed" : "", " --key ",
-                      KeyForShell(last_.key, typed ? Dialect::kTyped : Dialect::kPlain));
 }
 
 }  // namespace fastpath::client::cli

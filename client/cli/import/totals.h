@@ -16,11 +16,12 @@ class TotalsWatch {
  public:
   explicit TotalsWatch(const api::Table& table) : table_(table) {}  // The table outlives it.
 
-  // Takes each record of one file, also the wrong ones. Rows without any amount do not count.
-  void See(const formats::Record& record);
-  // A message with the remedy, if the last row so far is such a total. Otherwise "".
-  std::string Warning() const;
-  uint64_t line() const { return last_.line; }
+  // Takes each record of one file, also the wrong ones. Returns false for a row without any
+  // amount, which does not count.
+  bool See(const formats::Record& record);
+  // A column whose sum the last row so far has, if that row is such a total.
+  std::optional<std::string> TotalledColumn() const;
+  bool has_subtotals() const { return rows_that_say_total_ > 0; }
 
   struct Amount {
     double value = 0;
@@ -30,13 +31,11 @@ class TotalsWatch {
 
  private:
   struct Row {
-    uint64_t line = 0;
     std::map<std::string, Amount> amounts;
     size_t texts = 0;  // Cells that are neither keys nor amounts.
     bool says_total = false;
     bool only_says_total = false;
     bool lacks_key = false;
-    model::Item key;  // Empty if the row cannot be imported.
   };
   struct Sum {
     double all = 0;
@@ -49,7 +48,6 @@ class TotalsWatch {
   Row RowOf(const formats::Record& record) const;
   void AddUp(const Row& row);
   bool IsSum(const std::string& column, uint64_t least_terms, double slack) const;
-  std::optional<std::string> TotalledColumn() const;
 
   const api::Table& table_;
   Row last_;

@@ -60,7 +60,7 @@ class Bulk(Shop):
             for change in ("delete T", "update T --set a=1"):
                 self.do(f'item {change} --where "{where}" --yes', "nothing was changed", said, code=1)
         self.do("item delete T --where \"'zip' <> '1'\" --yes", "names no attribute", code=2)
-        self.do("item delete T --where \"address.town <> 'Bonn'\"", "no matching item has the path address.town", code=2)
+        self.do("item delete T --where \"address.town <> 'Bonn'\"", "no examined item has the attribute address.town", code=1)
         self.assertEqual(self.contents(), before)
         for where, count in {"zip <> 1 AND zip <> '1'": 2, "zip = 1 OR zip = '1'": 1, "zip2 IS MISSING OR zip2 <> 'x'": 3}.items():
             self.assertIn(f"updated {count} of", self.do(f'item update T --where "{where}" --set a=1 --yes'))
@@ -100,7 +100,7 @@ class Bulk(Shop):
             self.do(f"item delete T {options}", code=2)
         self.do("item delete T --where 'status <> \"test\"' --yes", "single quotes", "nothing was changed", code=1)
         self.do("item delete T --where \"stauts <> 'test'\" --yes", "Did you mean `status`", code=1)
-        self.do("item delete T --where \"kind <> 'test'\"", "no matching item has the attribute kind", code=2)
+        self.do("item delete T --where \"kind <> 'test'\" --yes", "no examined item has the attribute kind", code=1)
         self.do("item update T --where TRUE --yes", "nothing to change", code=2)
         self.do("item update T --where TRUE --yes --set id=2", code=2)
         self.do("item update T --where TRUE --yes --add status=2 --save new", '{"id":1}: spared', code=1)
@@ -148,6 +148,33 @@ class Bulk(Shop):
             self.do(f"item {change} --where TRUE --yes --save old{place}")
             self.assertEqual(self.quiet(f"item undo T old{place}"), "restored 3 items\n")
         self.assertEqual(self.contents(), before)
+
+    def test_numbers_that_are_long_as_text(self):
+        self.fill([])
+        self.do("import T", text='{"id": 1, "a": [' + ",".join(["1E+125"] * 130_000) + "]}")
+        self.do("item delete T --where TRUE --yes --save old")
+        self.assertEqual(self.quiet("item undo T old"), "restored 1 items\n")
+
+    def test_items_that_could_not_return_are_named_first_and_stay(self):
+        self.fill([{"id": n, "zip": value, "go": 1} for n, value in enumerate((53111, "", None, "x" * 3000, "fits"))])
+        self.do("table add-index T by_zip --partition-key zip:S")
+        before = self.contents()
+        terminal = self.terminal("item delete T --where 'go > 0' --save asked")
+        self.assertEqual(terminal.wait_for("Delete them?").count("an undo could not restore it"), 4)
+        for place, change in enumerate(("delete T", "update T --remove zip", "update T --set zip=new")):
+            done = self.do(f"item {change} --where 'go > 0' --save old{place} --yes", '{"id":0}: spared', "leave out --save", code=1)
+            self.assertIn("1 of 5 items, spared 4", done)
+            self.do(f"item undo T old{place}")
+            self.assertEqual(self.contents(), before)
+        self.do("item update T --where 'go > 0' --set go=2 --save other --yes")
+        self.do("item undo T other")
+        self.assertEqual(self.do("item delete T --where 'go = 1' --yes"), "deleted 5 of 5 items\n")
+
+    def test_refused_items_stop_no_others(self):
+        self.fill([{"id": "a", "n": n, "old": n if n < 110 else "fits"} for n in range(120)],
+                  "--partition-key id --sort-key n:N --global-index by_zip=zip:S")
+        self.assertEqual(self.do("item update T --where TRUE --update 'SET zip = #o' --names '{\"#o\": \"old\"}' --yes", code=1),
+                         "updated 10 of 120 items, spared 110\n")
 
     def test_a_budget_only_slows_it_down(self):
         self.fill([{"id": n, "a": "x" * 3000} for n in range(40)])

@@ -29,7 +29,7 @@ class Import(Shop):
                 self.assertAlmostEqual(int(percent), 100 * int(written.replace(",", "")) / COUNT, delta=10, msg=name)
 
     def test_the_help_names_what_csv_and_profiles_need(self):
-        self.assertIn("--types", self.quiet("export --help"))
+        self.assertIn("zip:S", self.quiet("export --help"))
         self.assertIn("Maps and lists stay texts", self.quiet("import --help"))
         self.assertRegex(self.quiet("--help"), "FASTPATH_PROFILE .* refused while FASTPATH_ENDPOINTS")
         self.assertRegex(self.quiet("cluster --help"), "status .* mapping")

@@ -1,12 +1,11 @@
 """Input that means something else, and output that loses something, get a warning. Results and exit codes stay."""
 
-import json
 import os
 import signal
 import time
 import unittest
 
-from shop import ALL_TYPES, Shop
+from shop import Shop
 
 
 class Warnings(Shop):
@@ -28,7 +27,6 @@ class Warnings(Shop):
         self.do("item get T --key 1 --fields '*'", "all attributes")
         self.do("item scan T --fields id,stokc", 'none of these items has the attribute "stokc"')
         self.do("item scan T --filter zip=53111", "zip has the type S")
-        self.do("item scan T --where \"stock >= '5'\"", "stock has the type N")
         self.do("table add-index T by_stock --partition-key stock", "stock has the type N")
         for line in ("item scan T --filter stock=8", "item update T --key 2 --set 'first name=1' --set e-mail=2",
                      "item scan T --fields id,stock"):
@@ -66,22 +64,14 @@ class Warnings(Shop):
         for line in ("item update T --key 1 --update 'SET n = :n' --values '{\":n\":{\"N\":\"5\"}}'", f"item put T '{typed}'",
                      "item update T --key 1 --set 'n={\"SS\":[\"a\"]}'", f"item batch-write 'put {self.table} {typed}'"):
             self.do(line, "add --typed")
-        self.do("import T", "add --typed", text=typed)
         self.do("transact write", "add --typed", text=f'{{"Put":{{"table":"{self.table}","item":{typed}}}}}')
         key = '{"id":{"N":"1"}}'
         for line in (f"item get T --key '{key}'", f"item put T '{key}'", "item query T '{\"N\":\"1\"}'"):
             self.do(line, "add --typed", code=1)
         self.quiet('item put T \'{"id":1,"n":{"N":"north"}}\'')
 
-    def test_output_that_loses_types(self):
-        self.fill([{"id": {"N": "1"}, **ALL_TYPES}], "--partition-key id:N --stream both --global-index by_s=s:S --keys-only by_s")
-        get = json.dumps({"Get": {"table": self.table, "key": 1}})
-        for line in ("item get T --key 1", "item scan T", "item query T 1", f"item batch-get '{self.table} 1'", "transact get",
-                     "stream tail T --from-start --no-follow", "item update T --key 1 --remove x --return new",
-                     "item put T '{\"id\":1}' --if-not-exists", "item scan T --index by_s --whole-items"):
-            for flag in ("", "--json"):
-                self.assertEqual(self.run_line(f"{flag} {line}", get).stderr.count("use --typed in both"), 1, line)
-            self.assertNotIn("warning: \"", self.run_line(f"--typed {line}", get).stderr)
+    def test_an_index_with_some_attributes(self):
+        self.fill([{"id": 1, "s": "a"}], "--partition-key id:N --global-index by_s=s:S --keys-only by_s")
         self.do("item scan T --index by_s", "--whole-items")
 
     def test_names_of_a_table(self):
@@ -113,8 +103,6 @@ class Warnings(Shop):
 
     def test_exported_files(self):
         self.fill([{"id": 1}])
-        for name in ("a.csv", "a.json.gz", "a.XLSX"):
-            self.do(f"export T {name}", "despite its name")
         (self.here / "other").write_text("kept")
         (self.here / "a.json").touch(0o600)
         (self.here / "a.json.fastpath-new").symlink_to("other")

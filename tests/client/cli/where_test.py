@@ -27,18 +27,28 @@ class Where(Shop):
         for where in ("", " ", "-- nothing", "total", "total == 5", "n = 1 n = 2", "n = ?", "n = 'a", "n = 1; n = 2", "(" * 200):
             self.do(f"item scan T --where {shlex.quote(where)}", "--where", code=2)
         for where in ('status = "open"', "status = open", 'status IN ["open"]'):
-            self.do(f"item scan T --where {shlex.quote(where)}", "single quotes: 'open'")
+            self.do(f"item scan T --where {shlex.quote(where)}", "single quotes: 'open'", code=1)
         self.quiet("item scan T --where 'total > n'")
 
-    def test_a_wrong_type_or_name_gets_a_warning(self):
+    def test_a_wrong_type_or_name_is_refused(self):
         self.fill(ORDERS, KEYS)
         for where, said in {"total <> '10'": "total has the type N", "address.citty <> 'Bonn'": "Did you mean `city`",
-                            "Total >= 100": "Did you mean `total`"}.items():
-            self.do(f"item scan T --count --where {shlex.quote(where)}", said)
-        self.do("item query T c1 --where \"n <> '4'\"", "n has the type N")
-        self.quiet("item scan T --where \"total <> 10 AND refunded <> TRUE AND NOT address.city = 'Bonn'\"")
+                            "Total >= 100": "Did you mean `total`", "address.city <> Bonn": "'Bonn'",
+                            "refunded <> TRUE": "refunded IS MISSING", "size(nmae) > 0": "nmae"}.items():
+            for command in ("scan T", "scan T --count", "query T c1", "scan T --index by_status"):
+                self.assertEqual(self.do(f"item {command} --where {shlex.quote(where)}", said, code=1), "")
+        self.do("item query T c1 --where \"n <> '4'\"", "n has the type N", code=1)
+        self.quiet("item scan T --where \"total <> 10 AND (refunded IS MISSING OR refunded <> TRUE) AND NOT address.city = 'Bonn'\"")
         for where in ("'total' > 5", "'status' IN ('open')", "begins_with('status', 'o')"):
             self.do(f"item scan T --where {shlex.quote(where)}", "names no attribute", code=2)
+
+    def test_one_item_confirms_a_name_or_type(self):
+        self.fill([{"id": n, "zip": "1", "paid": 1, "status": "paid"} for n in range(3000)])
+        for rare in (0, 1, 2):  # Not all of them are on the first page.
+            self.load([{"id": rare, f"rare{rare}": 1, "zip": rare}])
+            self.assertEqual(self.quiet(f"item scan T --count --where 'rare{rare} = 1 AND zip = {rare}'"), "1\n")
+        self.assertEqual(self.quiet("item query T 7 --count --where 'id = 7 AND paid = 1'"), "1\n")
+        self.do("item scan T --where 'status <> paid'", "single quotes: 'paid'", code=1)
 
     def test_queries(self):
         self.fill(ORDERS, KEYS)
@@ -59,6 +69,8 @@ class Where(Shop):
         self.fill([{"id": 1, "stock": 7}, {"id": 2, "stock": 7}])
         self.do("item delete T --key 1 --where 'stock < 5'", "CONDITION_FAILED", code=1)
         self.do("item delete T --key '' --where 'stock = 7'", code=1)
+        for command in ("delete T --key 1", "update T --key 1 --set stock=1", "put T '{\"id\": 1}'"):
+            self.do(f"item {command} --where 'stokc <> 7'", "Did you mean `stock`", code=1)
         self.do("item update T --key 1 --where 'stock >= 5' --set stock=0")
         self.assertEqual(self.ids("--where 'stock = 7'"), [2])
 
@@ -78,8 +90,8 @@ class Where(Shop):
         formulas = ["=1+1", "+49 228", "-x", "@SUM(A1)", "\t=1", " =1", "\uff1d1", '=A1,"b"\nc']
         self.fill([{"id": n, "text": text, "=name": -5} for n, text in enumerate(formulas)])
         for line in ("item scan T --format csv", "export T --format csv"):
-            rows = list(csv.reader(io.StringIO(self.do(line, "apostrophe"))))
-            self.assertEqual(rows[0], ["id", "'=name", "text"])
+            rows = list(csv.reader(io.StringIO(self.do(line))))
+            self.assertEqual(rows[0], ["id", "'=name:N", "text:S"])
             self.assertEqual(sorted(rows[1:]), [[str(n), "-5", "'" + text] for n, text in enumerate(formulas)])
         self.do("item scan T --format csv --json", code=2)
 
@@ -87,16 +99,13 @@ class Where(Shop):
         items = [{"id": n, "zip": "53111", "text": 'a,"b";' + "x" * 500, f"only{n % 700 // 699}": {"k": [n]}} for n in range(1400)]
         self.fill(items)
         before = self.contents()
-        self.do("export T all.csv --format csv", "--types only0:JSON,only1:JSON,zip:S")
+        self.do("export T all.csv --format csv")
         self.assertEqual(self.quiet("item scan T --where 'id = 699' --fields only1.k[0],id --format csv"), "only1.k[0],id\n699,699\n")
         self.do("table delete T")
         self.do("import T all.csv", "table create", code=1)
         self.fill([])
-        self.do("import T all.csv", "--types only0:JSON")
-        self.do("import T all.csv --types only0:JSON,only1:JSON,zip:S")
+        self.do("import T all.csv")
         self.assertEqual(self.contents(), before)
-        self.load([{"id": {"N": "1"}, "zip": {"SS": ["a"]}}])
-        self.do("item scan T --format csv", "CSV loses the sets, empty strings or mixed types in zip")
 
 
 if __name__ == "__main__":

@@ -51,9 +51,9 @@ class Case(unittest.TestCase):
 
     def state(self, name):
         """An item of the pair's own table; empty if there is none."""
-        done = self.world.fastpath.run("item", "get", "fastpath_pair", "--key", json.dumps(f"{self.name}/{name}"))
+        done = self.world.fastpath.run("--json", "item", "get", "fastpath_pair", "--key", json.dumps(f"{self.name}/{name}"))
         self.assertIn(done.returncode, (0, 1), done.stderr)
-        return json.loads(done.stdout) if done.returncode == 0 else {}
+        return json.loads(done.stdout)["item"] if done.returncode == 0 else {}
 
     def command(self, *arguments):
         """Starts a command of the pair."""
