@@ -78,7 +78,7 @@ export const itemsOfJsonLines = (text) => text.split("\n").flatMap((line, place)
   try {
     return line.trim() ? [[parseItem(line, true), `line ${place + 1}`]] : [];
   } catch (error) {
-    throw new Error(`Line ${place + 1} of the file: ${error.message.replace(/^Line 1, /, "")}`);
+    throw new Error(`Line ${place + 1} of the file: ${error.message.replace(/^Line 1, /, "")} For other JSON, use fastpath import.`);
   }
 });
 
