@@ -34,6 +34,8 @@ constexpr std::chrono::seconds kLastWordLimit{1};  // For the error after a stre
 constexpr std::chrono::milliseconds kCancelLimit{500};
 constexpr std::chrono::milliseconds kLongWait{500};
 constexpr int kCancelThreadsLimit = 64;
+// For the greeting's statements, which begin with the role's defaults.
+constexpr char kAsReadCommitted[] = "SET LOCAL transaction_isolation = 'read committed'; ";
 
 std::string Where(const pg_conn* connection) {
   const auto text = [](const char* value) { return value == nullptr ? "" : value; };
@@ -76,9 +78,8 @@ absl::StatusOr<Postgres> OverruleEnvironment(absl::StatusOr<Postgres> made) {
 
 // The pair has time limits of its own. These settings are not among the connection's options,
 // because a server refuses options that it does not know, and the repository resets some of them.
-// The first statement is for the greeting itself, which has begun with the role's defaults.
 std::string SqlAgainstDefaults(const pg_conn* connection) {
-  std::string sql = "SET TRANSACTION ISOLATION LEVEL READ COMMITTED; SET lock_timeout = 0; ";
+  std::string sql = absl::StrCat(kAsReadCommitted, "SET lock_timeout = 0; ");
   if (PQserverVersion(connection) >= 140'000) sql += "SET idle_session_timeout = 0; ";
   for (const auto& [name, value] : AssumedSettings(connection))
     absl::StrAppend(&sql, "SET ", name, " = '", value, "'; ");
@@ -90,6 +91,26 @@ std::string ErrorText(const std::string& trying, const std::string& where, const
   const std::string advice = Advice(state, message);
   return absl::StrCat("cannot ", trying, " (PostgreSQL at ", where, "): ", OneLine(message),
                       advice.empty() ? "" : ". What to do: ", advice);
+}
+
+absl::StatusOr<Rows> AskInGreeting(Postgres& postgres, const std::string& sql,
+                                   const std::string& trying) {
+  absl::StatusOr<Rows> rows = postgres.Query(sql, trying, kGreetingLimit);
+  if (!absl::IsDeadlineExceeded(rows.status())) return rows;
+  return absl::UnavailableError(rows.status().message());
+}
+
+// A proxy may begin a session for each connection, which then has that connection's options. A
+// pooler lends sessions that began without them. The error is like that of a pooler which refuses
+// the options itself.
+absl::Status RefusePooler(Postgres& postgres, const std::string& trying) {
+  const absl::StatusOr<Rows> own = AskInGreeting(
+      postgres,
+      absl::StrCat(kAsReadCommitted, "SELECT source = 'client' FROM pg_catalog.pg_settings ",
+                   "WHERE name = 'statement_timeout'"),
+      trying);
+  if (!own.ok() || own->truth(0, 0)) return own.status();
+  return absl::UnavailableError(ErrorText(trying, postgres.where(), "", kSharedSession));
 }
 
 const char* Field(const pg_result* result, int code) {
@@ -189,24 +210,30 @@ absl::StatusOr<Postgres> Postgres::Greet(const PostgresOptions& options,
                                          const std::string& trying) && {
   if (PQstatus(raw()) != CONNECTION_OK || PQsetnonblocking(raw(), 1) != 0) return Broken(trying);
   PQsetNoticeProcessor(raw(), PrintNotice, nullptr);
-  // Such a database holds any bytes. Asked for UTF-8, it fails the whole statement, or the stream,
-  // at the first value that is not.
-  const bool any_bytes = HasParameter(raw(), "server_encoding", "SQL_ASCII");
-  const absl::StatusOr<Rows> session =
-      Query(absl::StrCat(
-                SqlAgainstDefaults(raw()), any_bytes ? "SET client_encoding = 'SQL_ASCII'; " : "",
-                "SET jit = off; ",  // Compiling takes far longer than the pair's statements.
-                "SELECT pg_catalog.pg_backend_pid(), pg_catalog.pg_postmaster_start_time()"),
-            trying, kGreetingLimit);
-  if (absl::IsDeadlineExceeded(session.status())) {
-    return absl::UnavailableError(session.status().message());
-  }
+  // Nothing may be set for the session until it is known to be this connection's own.
+  const absl::StatusOr<Rows> session = AskInGreeting(
+      *this,
+      absl::StrCat(kAsReadCommitted,
+                   "SELECT pg_catalog.pg_backend_pid(), pg_catalog.pg_postmaster_start_time()"),
+      trying);
   if (!session.ok()) return session.status();
   process_ = NumberOf<int>(session->text(0, 0));
   server_started_ = session->text(0, 1);
+  const bool proxied = process_ != PQbackendPID(raw());
+  if (absl::Status own = proxied ? RefusePooler(*this, trying) : absl::OkStatus(); !own.ok())
+    return own;
+  // Such a database holds any bytes. Asked for UTF-8, it fails the whole statement, or the stream,
+  // at the first value that is not.
+  const bool any_bytes = HasParameter(raw(), "server_encoding", "SQL_ASCII");
+  const absl::StatusOr<Rows> set = AskInGreeting(
+      *this,
+      absl::StrCat(SqlAgainstDefaults(raw()),
+                   any_bytes ? "SET client_encoding = 'SQL_ASCII'; " : "",
+                   "SET jit = off"),  // Compiling takes far longer than the pair's statements.
+      trying);
+  if (!set.ok()) return set.status();
   needs_writable_ = options.leaves_read_only_server && !IsReadOnlyByDefault(raw());
-  const bool pooled = process_ != PQbackendPID(raw());
-  silence_.reset(new Silence({pooled ? 0 : process_, server_started_, options.standby}));
+  silence_.reset(new Silence({proxied ? 0 : process_, server_started_, options.standby}));
   return std::move(*this);
 }
 

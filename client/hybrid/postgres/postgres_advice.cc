@@ -37,7 +37,8 @@ constexpr Known kKnown[] = {
     {"", "could not translate host name", "check `host` in [postgres] url"},
     {"", "timeout expired", "check `host` and `port` in [postgres] url, and firewalls between"},
     {"", "unsupported startup parameter",
-     "this looks like a connection pooler: give [postgres] url the address of PostgreSQL itself"},
+     "this looks like a connection pooler: give `url` the address of PostgreSQL itself"},
+    {"", kSharedSession, "give `url` the address of PostgreSQL itself"},
     {"", "server does not support SSL", "set `sslmode` in [postgres] url to match the server"},
     {"", "wal_level",
      "set wal_level = logical in postgresql.conf and restart PostgreSQL: ALTER SYSTEM SET "

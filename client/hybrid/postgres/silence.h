@@ -27,7 +27,7 @@ namespace fastpath::hybrid {
 
 // A connection's process in the server.
 struct ServerSession {
-  int process = 0;       // 0: unknown, as behind a pooler. Then any answer to a probe is enough.
+  int process = 0;       // 0: unknown, as behind a proxy. Then any answer to a probe is enough.
   std::string started;   // The server's pg_postmaster_start_time().
   bool standby = false;  // The address may lead to another standby each time.
   bool streams = false;

@@ -63,9 +63,9 @@ class Case(unittest.TestCase):
         connection.autocommit = True
         return connection
 
-    def sql(self, *statements, user="pair"):
+    def sql(self, *statements, user="pair", server=None):
         """Returns the rows of the last statement."""
-        with contextlib.closing(self.connect(user)) as connection, connection.cursor() as cursor:
+        with contextlib.closing(self.connect(user, server)) as connection, connection.cursor() as cursor:
             for statement in statements:
                 cursor.execute(statement)
             return cursor.fetchall() if cursor.description else None
