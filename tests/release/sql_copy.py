@@ -1,6 +1,7 @@
 """A killed node, and a dump of the PostgreSQL that has SQL copies of its tables. The journals have writes that the copies lack.
 
 Today's daemon must go on at the recorded positions, without copying a table again. A reader's view, index and rights must last.
+The database must get today's routines, also while a report is open.
 """
 
 import contextlib
@@ -83,7 +84,10 @@ def check(programs: pathlib.Path, data: pathlib.Path, expected: Json, clock: dic
     node = start_node(programs, data / "node", **clock)
     with start_postgres(data) as postgres:
         postgres.run((data / "postgres.sql").read_text(encoding="utf-8") + AS_IF_UNMOVED)
+        postgres.run("SET fastpath.max_lag = '100 years'; "
+                     "BEGIN; SELECT FROM totals, fastpath_sql.status; PREPARE TRANSACTION 'a report'")  # It keeps its locks.
         with copying(node, postgres) as daemon:
+            assert postgres.run("""SET standard_conforming_strings = off; SELECT fastpath_sql.time('"2026-01-02T03:04:05 6Z"')""") == ""
             put_numbers(node.ports["gateway"], TABLES[0], {"today": 5})
             totals = postgres.run(f"SET ROLE analyst; CALL fastpath_sql.wait('{TIMEOUT_S} s'); SELECT * FROM totals ORDER BY pk")
             assert totals.split() == [*expected["totals"], "today|5"], totals

@@ -72,20 +72,18 @@ CLI::Validator NamesATable() {
 
 // It does not call the procedure, which does not exist before the daemon's first round.
 Exit WaitForSqlCopies(const PairConfig& config, double timeout_s) {
-  using Clock = std::chrono::steady_clock;
-  const Clock::time_point began = Clock::now();
+  SqlRenewal renewal;
   absl::StatusOr<Postgres> postgres = ConnectForSql(config.sql);
   if (!postgres.ok()) return Refused(postgres.status());
   for (;; SleepFor(kSlice)) {
-    const Clock::duration waited = Clock::now() - began;
-    absl::StatusOr<SqlCopies> copies = ReadSqlCopies(*postgres);
+    absl::StatusOr<SqlCopies> copies = renewal.Read(*postgres);
     if (!copies.ok()) return Refused(copies.status());
     const auto late = std::ranges::find_if(config.sql.tables, [&](const std::string& table) {
       const SqlCopy* const copy = copies->Find(table);
-      return copy == nullptr || !copy->live() || copies->age >= waited;
+      return copy == nullptr || !copy->live() || !renewal.renewed();
     });
     if (late == config.sql.tables.end()) return kOk;
-    if (waited < std::chrono::duration<double>(timeout_s)) continue;
+    if (renewal.waited() < std::chrono::duration<double>(timeout_s)) continue;
     PrintError(
         absl::StrCat("the SQL copy of ", *late, " is not current: see `fastpath-pair status`"));
     return kRefused;

@@ -21,6 +21,8 @@ constexpr Backoff<std::chrono::milliseconds> kSqlCopierPauses{std::chrono::milli
 constexpr std::chrono::seconds kSqlCallDeadline{4};
 // Another daemon may keep the copies current, but this one could not take over.
 constexpr std::chrono::seconds kFailingIsTrouble{10};
+// Long enough for a round to find that no file names the tables any more.
+constexpr std::chrono::minutes kLostSectionLasts{2};
 
 // Readers of an old copy then learn why it is old. A daemon that fails while another one succeeds
 // changes nothing.
@@ -44,8 +46,9 @@ SqlCopier::SqlCopier(const PairConfig& config) : fastpath_(config.fastpath), con
 void SqlCopier::Use(const PairConfig::Sql& config) {
   const std::lock_guard lock(mutex_);
   if (config_.present && !config.present) {
-    spdlog::warn(
-        "sql_copies_left reason=\"the file has lost [sql], so the views get old, and then fail\"");
+    lost_ = config_;
+    lost_.tables.clear();
+    lost_until_ = Clock::now() + kLostSectionLasts;
   }
   if (config.url != config_.url || config.present != config_.present) states_.clear();
   config_ = config;
@@ -57,7 +60,7 @@ void SqlCopier::Run(const std::stop_token& stop) {
     next = Clock::now() + kSqlRoundEvery;
     const PairConfig::Sql config = [this] {
       const std::lock_guard lock(mutex_);
-      return config_;
+      return !config_.present && Clock::now() < lost_until_ ? lost_ : config_;
     }();
     if (config != connected_) session_.reset();
     if (!config.present) continue;
@@ -107,7 +110,9 @@ void SqlCopier::Saw(const SqlRound& round) {
   const std::lock_guard lock(mutex_);
   if (!std::exchange(failure_, "").empty()) spdlog::info("sql_copies_go_on");
   states_.clear();
-  for (const SqlCopy& copy : round.copies().all) states_[copy.name()] = {copy.state, copy.error};
+  for (const SqlCopy& copy : round.copies().all) {
+    if (!copy.unnamed()) states_[copy.name()] = {copy.state, copy.error};
+  }
   succeeded_at_ = Clock::now();
   current_at_ = succeeded_at_ - round.copies().age;
   rows_ += round.rows();

@@ -51,6 +51,8 @@ class SqlCopier {
 
   mutable std::mutex mutex_;
   PairConfig::Sql config_;
+  PairConfig::Sql lost_;  // If the file loses [sql], rounds go on for a while without its tables.
+  Clock::time_point lost_until_;
   std::map<std::string, SqlNews::Table> states_;  // As the last round saw them.
   Clock::time_point current_at_ = Clock::now();   // The live copies' moment.
   Clock::time_point succeeded_at_ = Clock::now();

@@ -29,10 +29,29 @@ SELECT m.format, m.cluster, m.error,
   c.name, c.state, c.error, c.journal, c.positions, encode(c.cleared_to, 'hex'),
   encode(c.scan_after, 'hex'), c.items_copied,
   r.oid IS NOT NULL, to_regclass('fastpath_sql.' || quote_ident(c.relation)) IS NOT NULL,
-  r.oid = c.rows_oid, $has_guard
+  r.oid = c.rows_oid, $has_guard, m.current_at, $unnamed
 FROM fastpath_rows."$moment" m FULL JOIN fastpath_rows."$copies" c ON true,
   to_regclass('fastpath_rows.' || quote_ident(c.relation)) AS r (oid)
 ORDER BY c.name
+)sql";
+
+constexpr char kIsUnnamed[] = R"sql(
+EXISTS (SELECT FROM fastpath_rows."$named" n WHERE n.name = c.name AND n.at < now() - interval '1 minute')
+)sql";
+
+constexpr char kSqlSchemaQuery[] = R"sql(
+SELECT moment, $has_guard,
+  to_regclass('fastpath_sql.status') IS NOT NULL AND to_regclass('fastpath_rows."$named"') IS NOT NULL,
+  (SELECT max(substring(prosrc FROM '-- revision ([0-9]+)')) FROM pg_proc
+    WHERE proname = 'wait' AND pronamespace = to_regnamespace('fastpath_sql'))
+FROM to_regclass('fastpath_rows."$moment"') AS moment
+)sql";
+
+// The order keeps two daemons from a deadlock.
+constexpr char kNameSqlCopies[] = R"sql(
+INSERT INTO fastpath_rows."$named" SELECT name, now() FROM (SELECT unnest(ARRAY[$tables]::text[]) AS name
+  UNION SELECT name FROM fastpath_rows."$copies" WHERE name NOT IN (SELECT name FROM fastpath_rows."$named")
+) AS names ORDER BY name ON CONFLICT (name) DO UPDATE SET at = excluded.at
 )sql";
 
 // positions := (shard " " sequence " " witness " ")*
@@ -72,6 +91,7 @@ SqlCopy SqlCopyInRow(const Rows& rows, int row) {
   }
   copy.has_rows = rows.truth(row, 12);
   copy.has_view = rows.truth(row, 13) && rows.truth(row, 15);
+  copy.named = !rows.truth(row, 17);
   return copy;
 }
 
@@ -135,34 +155,54 @@ absl::Status LockSqlCopies(Postgres& postgres) {
 
 absl::StatusOr<SqlCopies> ReadSqlCopies(Postgres& postgres) {
   const std::string trying = "read the state of the tables in SQL";
-  const std::string moment = "to_regclass('fastpath_rows.\"$moment\"')";
-  const absl::StatusOr<Rows> schema =
-      postgres.Query(absl::StrCat("SELECT ", moment, ", to_regclass('fastpath_sql.status'), ",
-                                  HasSqlGuard(moment)),
-                     trying);
+  const absl::StatusOr<Rows> schema = postgres.Query(
+      absl::StrReplaceAll(kSqlSchemaQuery, {{"$has_guard", HasSqlGuard("moment")}}), trying);
   if (!schema.ok()) return schema.status();
   if (schema->null(0, 0)) return SqlCopies();
-  if (!schema->truth(0, 2)) {
+  if (!schema->truth(0, 1)) {
     return absl::FailedPreconditionError(
         absl::StrCat("the schema fastpath_rows is being restored (PostgreSQL at ", postgres.where(),
                      "). If that has ended, run: ", SqlToGuard("fastpath_rows.\"$moment\"")));
   }
+  const bool has_objects = schema->truth(0, 2) && NumberOf<int>(schema->text(0, 3)) >= kSqlRevision;
   const absl::StatusOr<Rows> rows = postgres.Query(
-      absl::StrReplaceAll(kSqlCopiesQuery, {{"$has_guard", HasSqlGuard("r.oid")}}), trying);
+      absl::StrReplaceAll(kSqlCopiesQuery,
+                          {{"$has_guard", HasSqlGuard("r.oid")},
+                           {"$unnamed", has_objects ? kIsUnnamed : "c.state = 'unnamed'"}}),
+      trying);
   if (!rows.ok()) return rows.status();
   if (rows->size() == 0) return SqlCopies();  // A dump without data has been restored.
   if (NumberOf<int>(rows->text(0, 0)) > kSqlCopyFormat) {
     return absl::FailedPreconditionError(absl::StrCat(
         "the schema fastpath_rows is from a newer release (PostgreSQL at ", postgres.where(), ")"));
   }
-  SqlCopies copies{.has_schema = !schema->null(0, 1) && !rows->null(0, 0),
+  SqlCopies copies{.has_schema = has_objects && !rows->null(0, 0),
                    .cluster = std::string(rows->text(0, 1)),
                    .error = std::string(rows->text(0, 2)),
-                   .age = std::chrono::milliseconds(NumberOf<uint64_t>(rows->text(0, 3)))};
+                   .age = std::chrono::milliseconds(NumberOf<uint64_t>(rows->text(0, 3))),
+                   .current_at = std::string(rows->text(0, 16))};
   for (int row = 0; row < rows->size() && !rows->null(row, 4); ++row) {
     copies.all.push_back(SqlCopyInRow(*rows, row));
   }
   return copies;
+}
+
+absl::StatusOr<SqlCopies> SqlRenewal::Read(Postgres& postgres) {
+  waited_ = Clock::now() - began_;
+  absl::StatusOr<SqlCopies> copies = ReadSqlCopies(postgres);
+  if (!copies.ok()) return copies;
+  if (!first_) first_ = copies->current_at;
+  renewed_ = copies->current_at != *first_ && copies->age < waited_;
+  return copies;
+}
+
+absl::Status NameSqlCopies(Postgres& postgres, const std::vector<std::string>& tables) {
+  std::string list;
+  for (const std::string& table : tables)
+    absl::StrAppend(&list, list.empty() ? "" : ",", postgres.Quote(table));
+  return postgres
+      .Query(absl::StrReplaceAll(kNameSqlCopies, {{"$tables", list}}), "note the tables of [sql]")
+      .status();
 }
 
 std::string SqlToSave(const Postgres& postgres, const SqlCopy& copy) {

@@ -1,6 +1,6 @@
 // The state of the SQL copies, which lies in PostgreSQL beside their rows. It changes only under an
 // advisory lock, and in one transaction with the rows. So a failover or a restore of PostgreSQL
-// takes both back together.
+// takes both back together. Only the names in the daemons' files are noted without the lock.
 //
 // Threads: the connection's.
 #pragma once
@@ -28,6 +28,7 @@ inline constexpr char kCatchingUp[] = "catching_up";
 inline constexpr char kLive[] = "live";
 inline constexpr char kMissing[] = "missing";  // Fastpath has no such table.
 inline constexpr char kFailed[] = "failed";
+inline constexpr char kUnnamed[] = "unnamed";  // No daemon's file names it, so rounds leave it out.
 }  // namespace copy_state
 
 // Older copies make the pair unhealthy.
@@ -46,23 +47,44 @@ struct SqlCopy {
   bool has_rows = false;
   bool has_view = false;  // With its rows beneath it, and their guard.
   bool started_over = false;
+  bool named = true;  // A daemon's file has named it within the last minute.
 
   const std::string& name() const { return journal.table; }
   bool begun() const { return journal.space != 0; }
   bool live() const { return state == copy_state::kLive; }
+  bool unnamed() const { return state == copy_state::kUnnamed; }
   void StartOver(std::string why);
 };
 
 struct SqlCopies {
-  bool has_schema = false;
+  bool has_schema = false;           // All of it, and in today's revision.
   std::string cluster = {};          // The id of the cluster that the rows are from.
   std::string error = {};            // Why the last round has failed.
   std::chrono::milliseconds age{0};  // The live copies are so old.
+  std::string current_at = {};       // Each round changes it.
   std::vector<SqlCopy> all = {};     // By name.
 
   SqlCopy* Find(const std::string& name);
   // FailedPrecondition: the rows are from another cluster than this one.
   absl::Status CheckCluster(const std::string& id) const;
+};
+
+// Tells when the live copies have all writes that were acknowledged before its construction. Their
+// age is not enough: after a failover their time is from another server's clock.
+class SqlRenewal {
+ public:
+  using Clock = std::chrono::steady_clock;
+
+  absl::StatusOr<SqlCopies> Read(Postgres& postgres);
+  // These two are as of the last Read.
+  bool renewed() const { return renewed_; }
+  Clock::duration waited() const { return waited_; }
+
+ private:
+  const Clock::time_point began_ = Clock::now();
+  Clock::duration waited_{};
+  std::optional<std::string> first_;  // The first Read's current_at.
+  bool renewed_ = false;
 };
 
 // FailedPrecondition also if the database cannot hold all texts.
@@ -76,6 +98,9 @@ absl::StatusOr<bool> TryLockSqlCopies(Postgres& postgres);
 absl::Status LockSqlCopies(Postgres& postgres);
 
 absl::StatusOr<SqlCopies> ReadSqlCopies(Postgres& postgres);
+// Notes that a daemon's file names these tables. A copy without any such note gets one too. It
+// needs the schema, but not the lock, which a busy daemon can keep from another one for minutes.
+absl::Status NameSqlCopies(Postgres& postgres, const std::vector<std::string>& tables);
 // The statement that stores this copy.
 std::string SqlToSave(const Postgres& postgres, const SqlCopy& copy);
 

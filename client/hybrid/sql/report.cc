@@ -28,7 +28,9 @@ absl::Status CompareWithCluster(client::Client& client, const SqlCopies& copies)
 }  // namespace
 
 bool SqlReport::healthy() const {
-  return problem.empty() && std::ranges::all_of(copies.all, &SqlCopy::live);
+  return problem.empty() && std::ranges::all_of(copies.all, [](const SqlCopy& copy) {
+           return copy.live() || copy.unnamed();
+         });
 }
 
 SqlReport ReadSqlReport(client::Client& client, const PairConfig::Sql& config) {
@@ -45,10 +47,12 @@ SqlReport ReadSqlReport(client::Client& client, const PairConfig::Sql& config) {
                      " s: none runs, or a lock in fastpath_rows holds it up");
   }
   for (const std::string& table : config.tables) {
-    if (report.copies.Find(table) != nullptr) continue;
-    report.copies.all.push_back({.journal = {.table = table},
-                                 .state = copy_state::kNew,
-                                 .error = "no daemon has begun it: start one, or look at its log"});
+    SqlCopy* copy = report.copies.Find(table);
+    if (copy != nullptr && !copy->unnamed()) continue;
+    if (copy == nullptr) copy = &report.copies.all.emplace_back();
+    *copy = {.journal = {.table = table},
+             .state = copy_state::kNew,
+             .error = "no daemon has begun it: start one, or look at its log"};
   }
   return report;
 }

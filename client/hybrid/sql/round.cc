@@ -24,6 +24,7 @@ constexpr std::chrono::seconds kReplaySlice{3};
 constexpr std::chrono::seconds kScanDeadline{2};
 constexpr std::chrono::seconds kKeepLockEvery{2};
 constexpr std::chrono::seconds kRefusalLasts{5};
+constexpr std::chrono::seconds kNoteNamesEvery{5};
 constexpr Backoff<std::chrono::milliseconds> kCutPauses{std::chrono::milliseconds(3),
                                                         std::chrono::milliseconds(200)};
 constexpr size_t kNewCopiesLimit = 20;     // In one round. Each takes some of PostgreSQL's locks.
@@ -40,9 +41,20 @@ bool CannotBeRead(const client::Result<api::Table>& table) {
          (table.ok() && (table->state() == api::DELETING || !table->restoring().empty()));
 }
 
+// The positions stay, so the copy catches up if a file names it again.
+void StopUnnamedCopy(SqlCopy& copy) {
+  if (!copy.unnamed() && !copy.started_over) spdlog::info("sql_copy_unnamed table={}", copy.name());
+  copy.state = copy_state::kUnnamed;
+  copy.error = absl::StrCat(
+      "no daemon's file names it. Add it to `tables` in [sql], or remove its rows by "
+      "`fastpath-pair drop --sql ",
+      copy.name(), "`");
+}
+
 }  // namespace
 
 absl::Status SqlRound::Run(const std::vector<std::string>& tables) {
+  if (absl::Status noted = NoteNames(tables); !noted.ok()) return noted;
   const absl::StatusOr<bool> locked = TryLockSqlCopies(postgres_);
   if (!locked.ok()) return locked.status();
   absl::StatusOr<SqlCopies> saved = ReadSqlCopies(postgres_);
@@ -55,6 +67,15 @@ absl::Status SqlRound::Run(const std::vector<std::string>& tables) {
   return status.ok() || (absl::IsAborted(status) && !undone.ok()) ? undone : status;
 }
 
+absl::Status SqlRound::NoteNames(const std::vector<std::string>& tables) {
+  if (began_ < session_.names_due) return absl::OkStatus();
+  const absl::StatusOr<SqlCopies> saved = ReadSqlCopies(postgres_);
+  if (!saved.ok() || !saved->has_schema) return saved.status();
+  if (absl::Status own = saved->CheckCluster(session_.cluster); !own.ok()) return own;
+  session_.names_due = began_ + kNoteNamesEvery;
+  return NameSqlCopies(postgres_, tables);
+}
+
 absl::Status SqlRound::Serve(const std::vector<std::string>& tables) {
   std::map<std::string, std::string> before;
   for (const SqlCopy& copy : copies_.all) {
@@ -64,6 +85,11 @@ absl::Status SqlRound::Serve(const std::vector<std::string>& tables) {
   const Clock::time_point until = Clock::now() + kFillSlice;
   std::vector<SqlCopy*> followed;
   for (SqlCopy& copy : copies_.all) {
+    if (!copy.named && std::ranges::count(tables, copy.name()) == 0) {
+      StopUnnamedCopy(copy);
+      continue;
+    }
+    if (copy.unnamed()) session_.witnesses_hold = false;  // Earlier checks have left it out.
     if (IsLeftOut(copy)) continue;
     // Users can make their own views before Fastpath has the table.
     absl::Status status =

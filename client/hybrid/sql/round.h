@@ -32,6 +32,7 @@ struct SqlSession {
   std::string cluster;
   std::stop_token stop;
   std::map<std::string, Refusal> refused = {};  // Rounds leave these tables out for a while.
+  std::chrono::steady_clock::time_point names_due = {};  // Then a round notes the file's tables.
   bool witnesses_hold = false;
   bool busy = false;  // The last round had records.
 };
@@ -40,8 +41,9 @@ class SqlRound {
  public:
   explicit SqlRound(SqlSession& session) : session_(session), postgres_(session.postgres) {}
 
-  // Adds the copies of `tables` that are missing, and serves all copies. It changes nothing if
-  // another daemon has the lock. Aborted: it was undone, and the session can go on.
+  // Adds the copies of `tables` that are missing, and serves all copies that any daemon's file
+  // names. It changes none if another daemon has the lock. Aborted: it was undone, and the session
+  // can go on.
   absl::Status Run(const std::vector<std::string>& tables);
 
   // These three are valid after a round without an error.
@@ -52,6 +54,7 @@ class SqlRound {
  private:
   using Clock = std::chrono::steady_clock;
 
+  absl::Status NoteNames(const std::vector<std::string>& tables);
   absl::Status Serve(const std::vector<std::string>& tables);
   absl::Status AddCopies(const std::vector<std::string>& tables);
   bool IsLeftOut(SqlCopy& copy);

@@ -1,6 +1,7 @@
 #include "client/hybrid/sql/schema.h"
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "client/hybrid/sql/row.h"
 #include "client/hybrid/sql/wait_procedure.h"
 #include "partition/auth/sigv4.h"
@@ -18,7 +19,8 @@ END $$;
 
 // "$moment" has one row, so an idle round writes only that. copies.h explains "$copies". A dump may
 // bring back the state without its rows, or beside others. So the state counts only for the table
-// with the oid that it names, and the daemon copies a restored one again.
+// with the oid that it names, and the daemon copies a restored one again. Replacing the view would
+// wait for the longest report, and make all new ones wait too.
 constexpr char kSqlStateTables[] = R"sql(
 CREATE TABLE IF NOT EXISTS fastpath_rows."$moment" (
   format integer PRIMARY KEY, cluster text NOT NULL, current_at timestamptz, error text);
@@ -26,12 +28,14 @@ CREATE TABLE IF NOT EXISTS fastpath_rows."$copies" (
   name text PRIMARY KEY, relation text NOT NULL UNIQUE, state text NOT NULL, error text,
   journal bigint NOT NULL, positions text NOT NULL, cleared_to bytea NOT NULL, scan_after bytea,
   items_copied bigint NOT NULL, rows_oid oid);
-CREATE OR REPLACE VIEW fastpath_sql.status AS
+CREATE TABLE IF NOT EXISTS fastpath_rows."$named" (name text PRIMARY KEY, at timestamptz NOT NULL);
+DO $$ BEGIN IF to_regclass('fastpath_sql.status') IS NULL THEN CREATE VIEW fastpath_sql.status AS
   SELECT c.name, CASE WHEN c.state = 'live' AND r.oid IS NULL THEN 'restored' ELSE c.state END AS state,
     CASE WHEN c.state = 'live' AND r.oid IS NOT NULL THEN m.current_at END AS current_at,
     coalesce(c.error, m.error) AS error, c.relation AS view, c.items_copied
   FROM fastpath_rows."$moment" m, fastpath_rows."$copies" c
     LEFT JOIN pg_class r ON r.oid = c.rows_oid AND r.relname = c.relation::name;
+END IF; END $$;
 CREATE OR REPLACE FUNCTION fastpath_rows.guard() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
   IF current_setting('fastpath.writes_rows', true) = 'on' THEN RETURN NULL; END IF;
@@ -56,6 +60,9 @@ BEGIN
   IF known.state IN ('live', 'restored') AND current_setting('row_security') = 'off'
       AND current_setting('check_function_bodies') = 'off' THEN
     RETURN true;
+  ELSIF known.state = 'unnamed' THEN
+    RAISE object_not_in_prerequisite_state USING
+      MESSAGE = format('the table %s is no longer copied', name), DETAIL = known.error;
   ELSIF known.current_at IS NULL THEN
     RAISE object_not_in_prerequisite_state USING
       MESSAGE = format('the copy of the table %s is incomplete (%s)', name, known.state),
@@ -65,21 +72,22 @@ BEGIN
     RAISE object_not_in_prerequisite_state USING
       MESSAGE = format('the copy of the table %s is too old: it is from %s', name, known.current_at),
       DETAIL = coalesce(known.error, 'No fastpath-pair runs, or a lock in fastpath_rows holds it up.'),
-      HINT = 'To read it anyway, SET fastpath.max_lag to a longer interval.';
+      HINT = 'To read it anyway, SET LOCAL fastpath.max_lag to a longer interval.';
   END IF;
   RETURN true;
 END $$;
 )sql";
 
 // Indexes may use these two, so no value may raise an error. They test each value before its cast,
-// because an EXCEPTION block would forbid parallel plans.
+// because an EXCEPTION block would forbid parallel plans. They have no backslash, whose meaning
+// depends on the reader's standard_conforming_strings.
 constexpr char kSqlConversions[] = R"sql(
 CREATE OR REPLACE FUNCTION fastpath_sql.number(value jsonb) RETURNS numeric
 IMMUTABLE PARALLEL SAFE LANGUAGE sql
 RETURN CASE jsonb_typeof(value)
   WHEN 'number' THEN value::numeric
   WHEN 'string' THEN CASE
-    WHEN (value #>> '{}') COLLATE "C" ~ '^[-+]?[0-9]{1,130}(\.[0-9]{1,170})?([eE][-+]?[0-9]{1,3})?$'
+    WHEN (value #>> '{}') COLLATE "C" ~ '^[-+]?[0-9]{1,130}([.][0-9]{1,170})?([eE][-+]?[0-9]{1,3})?$'
     THEN (value #>> '{}')::numeric END END;
 
 CREATE OR REPLACE FUNCTION fastpath_sql.time(value jsonb) RETURNS timestamptz
@@ -95,7 +103,7 @@ BEGIN
   END IF;
   iso := value #>> '{}';
   IF iso IS NULL OR iso LIKE '0000%' OR iso !~ ('^[0-9]{4}-(0[1-9]|1[0-2])-(0[1-9]|[12][0-9]|3[01])'
-      '([T ]([01][0-9]|2[0-3]):[0-5][0-9](:[0-5][0-9](\.[0-9]{1,9})?)?'
+      '([T ]([01][0-9]|2[0-3]):[0-5][0-9](:[0-5][0-9]([.][0-9]{1,9})?)?'
       '(Z|[-+](0[0-9]|1[0-5])(:?[0-5][0-9])?)?)?$') THEN
     RETURN NULL;
   END IF;
@@ -139,11 +147,13 @@ std::string SqlToGuard(const std::string& quoted_table) {
 
 absl::Status CreateSqlSchema(Postgres& postgres) {
   return postgres
-      .Query(absl::StrCat("SET LOCAL client_min_messages = warning;", kSqlSchemas, kSqlStateTables,
-                          SqlToGuard("fastpath_rows.\"$moment\""),
-                          SqlToGuard("fastpath_rows.\"$copies\""), kSqlReadable, kSqlNap, kSqlWait,
-                          kSqlConversions, "INSERT INTO fastpath_rows.\"$moment\" VALUES (",
-                          kSqlCopyFormat, ", '') ON CONFLICT DO NOTHING"),
+      .Query(absl::StrCat(
+                 "SET LOCAL client_min_messages = warning;", kSqlSchemas, kSqlStateTables,
+                 SqlToGuard("fastpath_rows.\"$moment\""), SqlToGuard("fastpath_rows.\"$copies\""),
+                 SqlToGuard("fastpath_rows.\"$named\""), kSqlReadable, kSqlNap,
+                 absl::StrReplaceAll(kSqlWait, {{"$revision", absl::StrCat(kSqlRevision)}}),
+                 kSqlConversions, "INSERT INTO fastpath_rows.\"$moment\" VALUES (", kSqlCopyFormat,
+                 ", '') ON CONFLICT DO NOTHING"),
              "create the schemas fastpath_sql and fastpath_rows")
       .status();
 }

@@ -13,8 +13,11 @@
 namespace fastpath::hybrid {
 
 inline constexpr int kSqlCopyFormat = 1;
+// The text of fastpath_sql.wait() names it. Raise it with each change of the shared objects, so
+// that existing databases get them. Unlike a newer format, it does not keep older daemons out.
+inline constexpr int kSqlRevision = 1;
 
-// Creates all that the tables share, as far as it is missing.
+// Creates all that the tables share, and replaces older routines. It waits for no report.
 absl::Status CreateSqlSchema(Postgres& postgres);
 // Likewise the table's rows and its view. NotFound: the rows lack their guard.
 absl::Status CreateSqlRelations(Postgres& postgres, const std::string& table);

@@ -67,19 +67,18 @@ absl::Status RestartSqlCopy(Postgres& postgres, client::Client& client, const st
 absl::Status AwaitSqlCopy(Postgres& postgres, const std::string& table, const std::stop_token& stop,
                           const std::function<void(uint64_t)>& progress) {
   using Clock = std::chrono::steady_clock;
-  for (const Clock::time_point began = Clock::now(); SleepFor(kSlice, stop);) {
-    const Clock::duration waited = Clock::now() - began;
-    absl::StatusOr<SqlCopies> copies = ReadSqlCopies(postgres);
+  for (SqlRenewal renewal; SleepFor(kSlice, stop);) {
+    absl::StatusOr<SqlCopies> copies = renewal.Read(postgres);
     if (!copies.ok()) return copies.status();
     const SqlCopy* const copy = copies->Find(table);
     if (copy == nullptr) return NoSqlCopy(postgres, table);
-    const bool renewed = copies->age < waited;
-    if (renewed && copy->live()) return absl::OkStatus();
-    if (renewed && (copy->state == copy_state::kFailed || copy->state == copy_state::kMissing)) {
+    if (renewal.renewed() && copy->live()) return absl::OkStatus();
+    if (renewal.renewed() && (copy->state == copy_state::kFailed ||
+                              copy->state == copy_state::kMissing || copy->unnamed())) {
       return absl::FailedPreconditionError(
           absl::StrCat("the SQL copy of ", table, " is incomplete: ", copy->error));
     }
-    if (std::min<Clock::duration>(waited, copies->age) > kSqlCopyFarBehind) {
+    if (std::min<Clock::duration>(renewal.waited(), copies->age) > kSqlCopyFarBehind) {
       return absl::UnavailableError(
           absl::StrCat("the SQL copy of ", table, " is not renewed: ",
                        copies->error.empty() ? "start `fastpath-pair run`" : copies->error));

@@ -14,6 +14,11 @@ DO $$ BEGIN
 END $$;
 )sql";
 
+// A round's time is from the primary's clock, which may be ahead of this server's. So the call also
+// awaits a round that cannot have begun before it. On a standby that is the second one after all
+// that it had received. On a primary it is the next one, which has this server's time also after a
+// failover. Aurora's readers refuse to tell what they have received.
+//
 // The waiter must not hold up what it waits for.
 // - It looks in a block that it undoes, which releases its locks.
 // - A standby stops its replay for an old snapshot, and only COMMIT ends that of a CALL. It commits
@@ -30,13 +35,16 @@ END $$;
 //   that sends one must consent.
 inline constexpr char kSqlWait[] = R"sql(
 CREATE OR REPLACE PROCEDURE fastpath_sql.wait(timeout interval DEFAULT '30 seconds')
-LANGUAGE plpgsql AS $$
+LANGUAGE plpgsql AS $$ -- revision $revision
 DECLARE
   began timestamptz := clock_timestamp();
   patience interval := coalesce(timeout, '30 seconds');
   caller name := current_user;
   late record;
-  done boolean;
+  rounds_left integer := CASE WHEN pg_is_in_recovery() THEN 2 ELSE 1 END;
+  last_round timestamptz;
+  counts boolean := false;
+  backlog pg_lsn;
   can_commit boolean := false;
   commits boolean := false;
   stack text;
@@ -63,15 +71,26 @@ BEGIN
       OR EXISTS (SELECT FROM pg_catalog.pg_cursors
         WHERE statement = current_query() AND creation_time = transaction_timestamp()));
   END IF;
+  IF pg_is_in_recovery() THEN
+    BEGIN backlog := nullif(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn());
+      EXCEPTION WHEN OTHERS THEN NULL; END;
+  END IF;
   LOOP
+    IF backlog IS NOT NULL THEN
+      IF pg_last_wal_replay_lsn() >= backlog OR NOT pg_is_in_recovery() THEN backlog := NULL; END IF;
+    END IF;
     BEGIN
-      SELECT * INTO late FROM fastpath_sql.status WHERE (current_at >= began) IS NOT TRUE
-        ORDER BY state = 'live', name LIMIT 1;
-      done := NOT FOUND AND EXISTS (SELECT FROM fastpath_sql.status);
+      SELECT * INTO late FROM fastpath_sql.status WHERE state <> 'unnamed'
+        ORDER BY current_at NULLS FIRST, name LIMIT 1;
       RAISE SQLSTATE 'FP001';
     EXCEPTION WHEN SQLSTATE 'FP001' THEN NULL;
     END;
-    EXIT WHEN done;
+    IF counts AND late.current_at IS NOT NULL AND late.current_at IS DISTINCT FROM last_round THEN
+      rounds_left := rounds_left - 1;
+    END IF;
+    EXIT WHEN rounds_left <= 0 AND late.current_at >= began;
+    last_round := coalesce(late.current_at, last_round);
+    counts := backlog IS NULL;
     IF pg_is_in_recovery() AND NOT commits THEN
       IF replayed IS DISTINCT FROM pg_last_wal_replay_lsn() OR pg_is_wal_replay_paused() THEN
         SELECT pg_last_wal_replay_lsn(), NULL INTO replayed, still_since;

@@ -113,7 +113,7 @@ class Views(stores.Case):
         self.await_state("absent", "missing")
 
         def converted(function, values):
-            foreign = "SET timezone = 'Asia/Tokyo'; SET datestyle = 'ISO, DMY'"
+            foreign = "SET timezone = 'Asia/Tokyo'; SET datestyle = 'ISO, DMY'; SET standard_conforming_strings = off"
             return [self.sql(foreign, f"SELECT fastpath_sql.{function}($j${json.dumps(value)}$j$)")[0][0] for value in values]
         self.assertEqual(converted("number", [1.5, "-2.50", "1e3"]), [1.5, -2.5, 1000])
         self.assertEqual(set(converted("number", ["", "NaN", "1,5", "1\n", "1e9999", "\u0661", None, True, [1], {"N": "1"}])), {None})
@@ -123,7 +123,7 @@ class Views(stores.Case):
         self.assertEqual(converted("time", ["2024-03-01", "2023-12-31"]), [datetime.datetime(2024, 3, 1, tzinfo=UTC),
                                                                          datetime.datetime(2023, 12, 31, tzinfo=UTC)])
         self.assertEqual(set(converted("time", ["2023-02-29", "2024-04-31", "2024-13-01", "0000-01-01", "now", "", "2024-02-29T25:00",
-                                                "2024-02-29T12:00+99", 1e20, None, [], {}])), {None})
+                                                "2024-02-29T12:00+99", "2024-02-29T12:00:00 678Z", 1e20, None, [], {}])), {None})
         self.sql("CREATE INDEX ON fastpath_rows.absent (fastpath_sql.time(item->'at'), fastpath_sql.number(item->'n'))")
 
     def test_a_users_constraint_that_refuses_an_item_stops_only_its_table(self):
@@ -202,7 +202,7 @@ class Commands(stores.Case):
         self.assertIn("out of `tables`", daemon.run("drop", "--sql", "dropped").stderr)
         self.configure(daemon, ["added"])
         self.put("dropped", [{"id": "b"}])
-        self.assert_equal("added", "dropped")
+        self.assert_equal("added")
         self.assertEqual([daemon.run("drop", *more).returncode for more in ((), ("--sql", ""))], [2, 2])
         self.sql("CREATE VIEW mine AS SELECT pk FROM fastpath_sql.dropped")
         refused = daemon.run("drop", "--sql", "dropped")
@@ -214,6 +214,28 @@ class Commands(stores.Case):
         self.assertEqual((self.states(), self.sql("SELECT to_regclass('fastpath_rows.dropped')")), ({"added": "live"}, [(None,)]))
         self.assertNotIn("sql_copy", self.node.fastpath("--json", "table", "describe", "dropped"))
         self.assertEqual(len(self.node.items("dropped")), 2)
+
+    def test_a_table_that_no_file_names_is_not_copied(self):
+        for table in ("kept", "taken_out", "of_another"):
+            self.create(table, items=[{"id": "a"}])
+        other, daemon = self.daemon("of_another", name="other"), self.daemon("kept", "taken_out")
+        self.wait("kept", "taken_out", "of_another")
+        self.configure(daemon, ["kept"])
+        self.await_state("taken_out", "unnamed")
+        for table in ("kept", "taken_out", "of_another"):
+            self.put(table, [{"id": "b"}])
+        self.assert_equal("kept", "of_another")
+        refused = self.refusal("SET fastpath.max_lag = '1 day'", "TABLE fastpath_sql.taken_out")
+        self.assertEqual((refused.pgcode, "no daemon's file names it" in str(refused)), (stores.INCOMPLETE, True))
+        self.assertIn("no daemon's file names it", daemon.run("verify", "--sql", "taken_out").stderr)
+        self.assertEqual(self.sql("SELECT pk FROM fastpath_rows.taken_out"), [("a",)])
+        eventually("all is well", lambda: daemon.run("status").returncode == 0 and self.page(daemon, "/healthz")[0] == 200)
+        self.assertRegex(daemon.run("status").stdout, "taken_out +unnamed")
+        self.assertEqual(self.daemon("taken_out", name="not_started", start=False).run("status").returncode, 1)
+        self.configure(daemon, ["kept", "taken_out"])
+        self.await_state("taken_out", "live")
+        self.assert_equal("taken_out")
+        self.assertEqual([daemon.count(said) + other.count(said) for said in ("sql_copy_begins", "sql_copy_unnamed")], [3, 1])
 
     def test_check_warns_of_exposure_and_of_a_wrong_encoding(self):
         daemon = self.daemon("exposed", start=False)
@@ -248,7 +270,7 @@ class Commands(stores.Case):
         self.create("allowed", items=[{"id": "a"}])
         node.fastpath("key", "create", "other", "--read=allowed", "--manage=allowed", "--out", self.data / "other.key")
         daemon.kill()
-        self.configure(daemon, ["allowed"], more=f'key_file = "{self.data}/other.key"\n')
+        self.configure(daemon, ["guarded", "allowed"], more=f'key_file = "{self.data}/other.key"\n')
         daemon.start()
         eventually("only the table without rights fails", lambda: self.states() == {"guarded": "failed", "allowed": "live"})
 
@@ -274,6 +296,12 @@ class OtherFeatures(stores.Case):
         self.assertIn("is a copy of a table of Fastpath", back.run("check").stdout)
         url = f"host=127.0.0.1 port={self.server.port} dbname={self.database} user=pair"
         self.assertNotIn("fastpath_rows", subprocess.check_output([pair.BIN / "fastpath-pair", "init", url], text=True))
+
+        def unnamed_after_a_minute():
+            self.sql(stores.AS_DAEMON, """UPDATE fastpath_rows."$named" SET at = at - interval '1 minute'""")
+            return self.states()["goods"] == "unnamed"
+        daemon.config.write_text(re.sub(r"\[sql]\n.*\n", "", daemon.config.read_text(encoding="utf-8")), encoding="utf-8")
+        eventually("a file without [sql] names no table", unnamed_after_a_minute)
 
     def test_recovery_is_switched_and_restores(self):
         folder = self.data / "archives"

@@ -212,6 +212,30 @@ class Faults(stores.Case):
         bank.check()
         self.assertEqual(daemon.count("sql_copy_begins"), 2, "no table was copied twice")
 
+    def test_waiting_where_the_clock_is_behind_that_of_the_rounds(self):
+        self.create("skewed")
+        daemon = self.daemon("skewed")
+        self.wait("skewed")
+        self.sql("CREATE FUNCTION ahead() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN NEW.current_at := now() + '1 h'; RETURN NEW; END$$",
+                 'CREATE TRIGGER ahead BEFORE UPDATE ON fastpath_rows."$moment" FOR EACH ROW EXECUTE FUNCTION ahead()')
+        self.wait()
+        standby = self.server = pair.Postgres(self.data / "behind", free_ports(1), self.postgres)
+        self.addCleanup(standby.kill)
+        for delay in ("0", "2s"):  # With a delay, rounds from before the call are replayed after it.
+            self.sql(f"ALTER SYSTEM SET recovery_min_apply_delay = '{delay}'", "SELECT pg_reload_conf()")
+            for number in range(3):
+                key = f"{delay}-{number}"
+                self.put("skewed", [{"id": key}])
+                self.assertIn((key,), self.sql(f"CALL fastpath_sql.wait('{pair.PATIENCE_S} s')", "SELECT pk FROM fastpath_sql.skewed"))
+        self.sql("REVOKE EXECUTE ON FUNCTION pg_last_wal_receive_lsn, pg_last_wal_replay_lsn FROM PUBLIC", server=self.postgres)
+        self.wait()
+        self.sql(f"CALL fastpath_sql.wait('{pair.PATIENCE_S} s')", user="copier")  # As on a reader of Aurora.
+        daemon.kill()
+        standby.run("SELECT pg_promote()")
+        self.assertIn("is not current", str(self.refusal("CALL fastpath_sql.wait('0.5 s')")))
+        self.configure(daemon, ["skewed"])
+        self.assertEqual(daemon.run("wait", "--timeout", "0.5").returncode, 1)
+
     def errors(self, protocol, *lines, options=""):
         """Returns what pgbench prints when it sends these lines."""
         script = self.data / "pipeline.sql"
