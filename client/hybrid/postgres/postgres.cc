@@ -15,6 +15,7 @@
 #include "absl/strings/str_replace.h"
 #include "client/hybrid/postgres/hidden_read_only.h"
 #include "client/hybrid/postgres/postgres_advice.h"
+#include "client/hybrid/postgres/refusals.h"
 #include "client/hybrid/postgres/settings.h"
 #include "client/hybrid/postgres/silence.h"
 #include "client/hybrid/postgres/texts.h"
@@ -53,8 +54,10 @@ std::string OneLine(const std::string& message) {
 
 constexpr char kTurnedReadOnly[] = "the server has turned read-only, so it may be a former primary";
 
-void PrintNotice(void* /*unused*/, const char* notice) {
-  std::fprintf(stderr, "%s\n", OneLine(notice).c_str());
+// A notice with a context comes from a trigger or function, and may quote a row.
+void PrintNotice(void* /*unused*/, const pg_result* notice) {
+  if (PQresultErrorField(notice, PG_DIAG_CONTEXT) != nullptr) return;
+  std::fprintf(stderr, "%s\n", OneLine(PQresultErrorMessage(notice)).c_str());
 }
 
 bool HasParameter(const pg_conn* connection, const char* parameter, std::string_view value) {
@@ -116,6 +119,19 @@ absl::Status RefusePooler(Postgres& postgres, const std::string& trying) {
 const char* Field(const pg_result* result, int code) {
   const char* const value = PQresultErrorField(result, code);
   return value == nullptr ? "" : value;
+}
+
+// For the pair's own statements. Only an application gets the whole error of its statement.
+absl::Status RefusedWithoutValues(const Postgres& postgres, const pg_result* result,
+                                  const std::string& trying) {
+  absl::Status status = postgres.Refused(result, trying);
+  if (MayQuoteRow(result)) {
+    status = absl::FailedPreconditionError(
+        ErrorText(trying, postgres.where(), "", CodeAndNames(result)));
+    status.SetPayload(kSqlState, absl::Cord(Field(result, PG_DIAG_SQLSTATE)));
+  }
+  AttachCodeAndNames(result, status);
+  return status;
 }
 
 }  // namespace
@@ -209,7 +225,8 @@ absl::StatusOr<Postgres> Postgres::ConnectPlainly() const {
 absl::StatusOr<Postgres> Postgres::Greet(const PostgresOptions& options,
                                          const std::string& trying) && {
   if (PQstatus(raw()) != CONNECTION_OK || PQsetnonblocking(raw(), 1) != 0) return Broken(trying);
-  PQsetNoticeProcessor(raw(), PrintNotice, nullptr);
+  PQsetNoticeReceiver(raw(), PrintNotice, nullptr);
+  PQsetErrorVerbosity(raw(), PQERRORS_TERSE);  // A broken connection repeats its last error.
   // Nothing may be set for the session until it is known to be this connection's own.
   const absl::StatusOr<Rows> session = AskInGreeting(
       *this,
@@ -357,7 +374,7 @@ absl::StatusOr<Rows> Postgres::Execute(const std::string& sql, const std::string
     } else if (status == PGRES_TUPLES_OK || status == PGRES_COMMAND_OK) {
       answer = rows;
     } else {
-      answer = Refused(*result, trying);
+      answer = RefusedWithoutValues(*this, *result, trying);
     }
   }
 }
@@ -378,7 +395,8 @@ absl::StatusOr<std::optional<Rows>> Postgres::NextRow() {
     Rows row(*result);
     const ExecStatusType status = PQresultStatus(*result);
     if (status == PGRES_SINGLE_TUPLE) return row;
-    if (status != PGRES_TUPLES_OK && status != PGRES_COMMAND_OK) return Refused(*result, trying_);
+    if (status != PGRES_TUPLES_OK && status != PGRES_COMMAND_OK)
+      return RefusedWithoutValues(*this, *result, trying_);
   }
 }
 

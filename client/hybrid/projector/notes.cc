@@ -8,6 +8,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/mapping/sort_place.h"
+#include "client/hybrid/postgres/refusals.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/state/record_fields.h"
 #include "client/pages.h"
@@ -237,6 +238,28 @@ absl::Status ReadNotes(client::Client& client, const std::string& pair,
     }
   }
   return absl::OkStatus();
+}
+
+absl::Status RewriteOldNotes(Records& records, const std::vector<Mapping>& mappings) {
+  const auto queried = [&](const std::string& name) {
+    return std::ranges::any_of(
+        mappings, [&](const Mapping& mapping) { return mapping.query && mapping.name == name; });
+  };
+  if (std::ranges::none_of(mappings, [](const Mapping& each) { return each.query.has_value(); }))
+    return absl::OkStatus();
+  absl::Status status;
+  const absl::Status read = ReadNotes(records.client(), records.pair(), [&](const Aside& note) {
+    const std::optional<std::string> reason = WithoutOldMessage(note.reason);
+    if (!status.ok() || !reason || !queried(note.mapping)) return;
+    const auto saved =
+        records.client()
+            .Update(client::Key(kPairTable, records.AsideName(note.mapping, note.row)),
+                    client::Update().Set("reason", *reason), client::Attr("reason") == note.reason)
+            .Wait();
+    if (!saved.ok() && saved.code() != api::CONDITION_FAILED)
+      status = ToStatus(saved.failure(), "rewrite the reason of a row that is set aside");
+  });
+  return read.ok() ? status : read;
 }
 
 absl::StatusOr<std::map<std::string, uint64_t>> CountNotes(client::Client& client,

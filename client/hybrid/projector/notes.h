@@ -36,6 +36,9 @@ std::vector<ReadReach> ReachesOf(const api::BarrierRequest& request);
 absl::Status ReadNotes(client::Client& client, const std::string& pair,
                        absl::FunctionRef<void(Aside)> take);
 
+// Removes the messages of failed queries that earlier releases stored, since they quote values.
+absl::Status RewriteOldNotes(Records& records, const std::vector<Mapping>& mappings);
+
 // The number of rows that are set aside, by mapping. Mappings without any are missing.
 absl::StatusOr<std::map<std::string, uint64_t>> CountNotes(client::Client& client,
                                                            const std::string& pair);

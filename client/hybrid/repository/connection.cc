@@ -54,8 +54,8 @@ absl::StatusOr<Connection> Connection::Open(const PostgresOptions& options) {
   if (!postgres.ok()) return postgres.status();
   if (PQenterPipelineMode(postgres->raw()) != 1) return postgres->Broken("connect");
   // A library does not print on the application's stderr.
-  PQsetNoticeProcessor(
-      postgres->raw(), [](void*, const char*) {}, nullptr);
+  PQsetNoticeReceiver(
+      postgres->raw(), [](void*, const pg_result*) {}, nullptr);
   Connection made(*std::move(postgres));
   const auto rows = made.Run({{kSetUpSession, {}, false}}, "connect", SteadyNow() + kSetupLimit);
   if (!rows.ok()) return rows.status();

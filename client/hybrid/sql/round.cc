@@ -335,10 +335,10 @@ absl::Status SqlRound::Blame(const SqlCopy& copy, const absl::Status& status) {
     return Refuse(copy, status, Words(status));
   const std::string state = SqlState(status);
   if (!IsAboutOneTable(state)) return status;
-  return Refuse(copy, status,
-                absl::StrCat("PostgreSQL refuses to create or change ", RowsOf(copy.name()),
-                             " or its view (SQLSTATE ", state,
-                             "); the log of fastpath-pair has its message"));
+  return Refuse(
+      copy, status,
+      absl::StrCat("PostgreSQL refuses to create or change ", RowsOf(copy.name()),
+                   " or its view (SQLSTATE ", state, "); PostgreSQL's log has its message"));
 }
 
 absl::Status SqlRound::Refuse(const SqlCopy& copy, const absl::Status& status,

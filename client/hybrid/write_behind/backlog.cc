@@ -4,7 +4,9 @@
 #include <map>
 
 #include "absl/strings/str_cat.h"
+#include "client/hybrid/postgres/refusals.h"
 #include "client/hybrid/postgres/times.h"
+#include "client/hybrid/rows/receipts.h"
 #include "client/hybrid/state/records.h"
 #include "client/hybrid/workers/stop.h"
 #include "client/hybrid/workers/worker.h"
@@ -77,6 +79,25 @@ absl::StatusOr<Backlog> CountBacklog(client::Client& client, const std::string& 
                      [](uint32_t, const client::OwedPage&) { return absl::OkStatus(); });
 }
 
+std::string RefusalOf(const client::OwedRow& row) {
+  return WithoutOldMessage(row.refusal).value_or(row.refusal);
+}
+
+absl::Status RewriteOldReasons(client::Client& client, const std::string& table,
+                               std::chrono::milliseconds limit, const std::stop_token& stop) {
+  const auto rewrite = [&](uint32_t, const client::OwedPage& page) {
+    if (stop.stop_requested()) return StoppedError();
+    std::vector<client::Receipt> receipts;
+    for (const client::OwedRow& row : page.rows) {
+      if (auto reason = WithoutOldMessage(row.refusal))
+        receipts.push_back({row.key, row.version, *std::move(reason)});
+    }
+    const client::Result<client::Nothing> sent = SendReceipts(client, std::move(receipts), limit);
+    return sent.ok() ? absl::OkStatus() : ToStatus(sent.failure(), "rewrite reasons");
+  };
+  return ReadBacklog(client, table, api::ReadOwedRequest::ASIDE, rewrite).status();
+}
+
 absl::StatusOr<Backlog> SampleRefused(client::Client& client, const std::string& table,
                                       size_t limit, std::vector<RefusedRow>& rows) {
   Backlog backlog;
@@ -94,7 +115,7 @@ absl::StatusOr<Backlog> SampleRefused(client::Client& client, const std::string&
     }
     if (!walk.Advance(*step, page)) continue;
     for (const client::OwedRow& row : page->rows) {
-      if (rows.size() < limit) rows.push_back({row.key, row.refusal});
+      if (rows.size() < limit) rows.push_back({row.key, RefusalOf(row)});
     }
     if (page->after.empty()) backlog.Add(*page);
   }

@@ -43,6 +43,12 @@ absl::StatusOr<Backlog> CountBacklog(client::Client& client, const std::string& 
 // The name of a table's last error of write-behind among the daemon's notices. No mapping has it.
 inline std::string WriteBehindTopic(const std::string& table) { return "write_behind:" + table; }
 
+// Earlier releases stored PostgreSQL's message, which may quote the whole row. The first function
+// leaves it out, and the second removes it from Fastpath. `limit` is for each page's receipts.
+std::string RefusalOf(const client::OwedRow& row);
+absl::Status RewriteOldReasons(client::Client& client, const std::string& table,
+                               std::chrono::milliseconds limit, const std::stop_token& stop);
+
 struct RefusedRow {
   client::Key key;
   std::string reason;

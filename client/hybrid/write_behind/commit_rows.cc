@@ -5,6 +5,8 @@
 #include <string>
 #include <utility>
 
+#include "client/hybrid/postgres/refusals.h"
+
 namespace fastpath::hybrid {
 namespace {
 
@@ -53,7 +55,8 @@ class Halving {
     if (absl::Status general = Recover(); !general.ok()) return general;
     if (blame == Blame::kLock) ++conflicts_;
     if (rows.size() == 1) {
-      if (blame == Blame::kRow) outcomes[0] = {RowOutcome::Kind::kRefused, std::move(status)};
+      if (blame == Blame::kRow)
+        outcomes[0] = {RowOutcome::Kind::kRefused, OnlyCodeAndNames(status)};
       return absl::OkStatus();
     }
     const size_t half = rows.size() / 2;

@@ -53,6 +53,7 @@ Consolidator::Consolidator(const PairConfig& config, client::Client& client, Owe
     tables_.emplace_back(std::move(links), table, config, every);
   }
   worker_.Start([this](const std::stop_token& stop) { Run(stop); });
+  rewriter_.Start([this](const std::stop_token& stop) { RewriteReasons(stop); });
 }
 
 void Consolidator::Run(const std::stop_token& stop) {
@@ -60,6 +61,18 @@ void Consolidator::Run(const std::stop_token& stop) {
     const bool active = active_();
     if (active) FindTables();
     SleepFor(active ? kFindTablesEvery : kSlice, stop);
+  }
+}
+
+// A retry replaces a reason too, but only while PostgreSQL's table can be written.
+void Consolidator::RewriteReasons(const std::stop_token& stop) {
+  std::vector<Schedule*> left;
+  for (Schedule& table : tables_) left.push_back(&table);
+  while (!left.empty() && SleepFor(kFindTablesEvery, stop)) {
+    std::erase_if(left, [&](const Schedule* table) {
+      return table->may_owe && !stop.stop_requested() &&
+             RewriteOldReasons(client_, table->feed.table(), kFeedCallLimit, stop).ok();
+    });
   }
 }
 

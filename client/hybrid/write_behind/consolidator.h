@@ -69,6 +69,7 @@ class Consolidator {
   using Commits = Turns<FeedLinks::Commit, Connection>;
 
   void Run(const std::stop_token& stop);
+  void RewriteReasons(const std::stop_token& stop);
   void FindTables();
   FeedPass NewPass(api::ReadOwedRequest::Rows rows);
   void TakeTurn(Connection& connection, Feeds::Turn& turn);
@@ -94,6 +95,7 @@ class Consolidator {
   Commits commits_;
   Feeds feeds_;
   Worker worker_{stop_};
+  Worker rewriter_{stop_};
 };
 
 }  // namespace fastpath::hybrid
