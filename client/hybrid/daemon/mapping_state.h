@@ -43,6 +43,7 @@ class MappingState {
     std::function<bool(const Family::Member&)> is_empty = {};
     std::function<bool(const Mapping&)> has_items = {};
     std::function<bool(const Mapping&, Lsn)> has_served = {};
+    std::function<uint32_t(const Family::Member&)> restored_before = {};  // As EndOfRestore.
   };
 
   struct Step {
@@ -186,6 +187,7 @@ class MappingState {
   Step Copy(const Stream& stream, MappingRecord record, const std::string& why, Lsn at = 0) const;
   Step Suspend(const Stream& stream, const std::string& why, Blindness blindness);
   Blindness BlindnessOf(const Stream& stream) const;
+  uint32_t RestoredBefore(const Stream& stream) const;
   void OpenGap(const Stream& stream, Blindness blindness, MappingRecord& record);
   void AdvanceKnownRows(const Stream& stream);
 

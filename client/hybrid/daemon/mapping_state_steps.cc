@@ -208,11 +208,22 @@ Blindness MappingState::BlindnessOf(const Stream& stream) const {
   return stopped && found == Blindness::kNone ? Blindness::kLaterRows : found;
 }
 
+// The rows of a dump are no new ones. A restore can also cost the slot while its repair runs.
+uint32_t MappingState::RestoredBefore(const Stream& stream) const {
+  if (!bound() || !stream.restored_before || record_.space != space_) return 0;
+  const Replacement replacement = ReplacementSince(record_.fingerprint, *proof_);
+  const bool repairs = record_.doubts_drafts && record_.gap.first != 0;
+  if (replacement == Replacement::kOtherItems || (replacement == Replacement::kNone && !repairs))
+    return 0;
+  const uint32_t end = stream.restored_before(proof_->catalogue.families.front().table());
+  return replacement == Replacement::kTable || end == record_.gap.first ? end : 0;
+}
+
 void MappingState::OpenGap(const Stream& stream, Blindness blindness, MappingRecord& record) {
   if (blindness == Blindness::kNone || !mapping_->EndsDrafts()) return;
   AdvanceKnownRows(stream);
   const uint32_t first = record.doubts_drafts ? record.gap.first : known_before_;
-  record.gap = {.first = blindness == Blindness::kAllRows ? 0 : first};
+  record.gap = {.first = blindness == Blindness::kAllRows ? RestoredBefore(stream) : first};
   record.doubts_drafts = true;
 }
 

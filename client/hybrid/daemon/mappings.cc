@@ -62,6 +62,7 @@ Mappings::Mappings(const PairConfig& config, Modes modes, const PostgresOptions&
           },
           counters.notices) {
   stream_.is_empty = [this](const Family::Member& partition) { return survey_.IsEmpty(partition); };
+  stream_.restored_before = std::bind_front(&Survey::RestoredBefore, &survey_);
   stream_.has_items = [this](const Mapping& mapping) {
     return HasItems(client_, mapping.into).value_or(true);
   };

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/hybrid/postgres/restored_rows.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/projector/reread.h"
 #include "client/hybrid/state/left_columns.h"
@@ -221,6 +222,13 @@ bool Survey::IsEmpty(const Family::Member& partition) {
       "read the size of a partition");
   if (!rows.ok()) postgres_.reset();
   return rows.ok() && rows->truth(0, 0);
+}
+
+uint32_t Survey::RestoredBefore(const Family::Member& table) {
+  if (!postgres_) return 0;
+  const absl::StatusOr<uint32_t> end = EndOfRestore(*postgres_, table);
+  if (!end.ok() && !absl::IsFailedPrecondition(end.status())) postgres_.reset();
+  return end.value_or(0);
 }
 
 }  // namespace fastpath::hybrid

@@ -52,6 +52,7 @@ class Survey {
 
   // False also if the partition is locked.
   bool IsEmpty(const Family::Member& partition);
+  uint32_t RestoredBefore(const Family::Member& table);  // As EndOfRestore; 0 after an error.
   // Any thread may call it, since it makes a connection of its own.
   absl::StatusOr<Present> AskPresent() const;
 

@@ -346,6 +346,15 @@ Blindness BlindnessSince(const Fingerprint& before, const Proof& proof, IsEmpty 
   return table.MayHaveLeftStream() ? Blindness::kLaterRows : Blindness::kNone;
 }
 
+Replacement ReplacementSince(const Fingerprint& before, const Proof& proof) {
+  const Facts now = FingerprintOf(proof, /*timeline=*/0).facts;
+  if (FactOf(before.facts, "items") != FactOf(now, "items")) return Replacement::kOtherItems;
+  if (FactOf(before.facts, "tables") != FactOf(now, "tables")) return Replacement::kTable;
+  const TableComparison table(before.facts, now, proof.catalogue.families.front(),
+                              proof.uses.front());
+  return table.KeptKeys() ? Replacement::kNone : Replacement::kOtherItems;
+}
+
 bool WasRead(const Fingerprint& before, const Proof& proof, const std::string& column) {
   const Family& family = proof.catalogue.families.front();
   return std::ranges::any_of(family.columns, [&](const Family::Attribute& each) {

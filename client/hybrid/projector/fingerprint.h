@@ -34,6 +34,14 @@ enum class Blindness : uint8_t {
 // Requires a mapping with `delete_ends_drafts`.
 Blindness BlindnessSince(const Fingerprint& before, const Proof& proof, IsEmpty is_empty);
 
+enum class Replacement : uint8_t {
+  kNone,
+  kTable,       // Another table has the name of the mapping's.
+  kOtherItems,  // The mapping names another table or key, or the keys may have been renumbered.
+};
+// Requires a mapping with `delete_ends_drafts`.
+Replacement ReplacementSince(const Fingerprint& before, const Proof& proof);
+
 // Whether the mapping read this column of its table under `before`, by any name.
 bool WasRead(const Fingerprint& before, const Proof& proof, const std::string& column);
 
