@@ -83,7 +83,7 @@ groups:
             have been deleted.
           description: >-
             fastpath-pair owed --ended prints the drafts for seven days. Save those again whose rows
-            were not deleted.
+            were not deleted, with --write --id.
 
       - alert: FastpathPairHeldDrafts
         expr: >-

@@ -3,7 +3,6 @@
 #include <chrono>
 #include <cstdio>
 #include <memory>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -11,7 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "client/hybrid/commands/commands.h"
-#include "client/hybrid/commands/held_drafts.h"
+#include "client/hybrid/commands/kept_drafts.h"
 #include "client/hybrid/postgres/print.h"
 #include "client/hybrid/postgres/times.h"
 #include "client/hybrid/projector/targets.h"
@@ -54,7 +53,7 @@ std::string OwedRowLine(const api::Table& table, const client::OwedRow& row, boo
   model::JsonWriter out;
   if (!json) {
     return absl::StrCat(table.name(), " ", out.Item(key, model::Dialect::kPlain).text(),
-                        row.refusal.empty() ? " waits" : " is set aside: ", row.refusal);
+                        row.refusal.empty() ? " waits" : " is set aside: ", ShownReason(row));
   }
   out.BeginObject()
       .Name("table")
@@ -64,7 +63,7 @@ std::string OwedRowLine(const api::Table& table, const client::OwedRow& row, boo
   out.Name("version").Number(row.version).Name("values").Item(row.values, model::Dialect::kTyped);
   out.Name("removed").BeginArray();
   for (const std::string& name : row.removed) out.String(name);
-  out.EndArray().Name("deleted").Bool(row.deleted).Name("refusal").String(row.refusal);
+  out.EndArray().Name("deleted").Bool(row.deleted).Name("refusal").String(ShownReason(row));
   return out.EndObject().Take();
 }
 
@@ -151,23 +150,15 @@ absl::StatusOr<Backlog> ServeOwed(const OwedCommand& command, client::Client& cl
   return backlog.ok() && command.discard ? CountBacklog(client, name) : backlog;
 }
 
-Exit PrintEnded(const PairConfig& config, const std::vector<Mapping>& mappings) {
-  absl::StatusOr<Postgres> postgres = Postgres::Connect(
-      {.url = config.postgres.url, .password_file = config.postgres.password_file});
-  if (!postgres.ok()) return Refused(postgres.status());
-  std::set<std::string> tables;
-  for (const Mapping& mapping : mappings) tables.insert(mapping.into);
-  for (const std::string& table : tables) {
-    const absl::Status status =
-        ReadEnded(*postgres, table, [](const std::string& line) { PrintTextLine(stdout, line); });
-    if (!status.ok()) return Refused(status);
-  }
-  return kOk;
-}
-
 Exit RunOwed(const OwedCommand& command) {
-  if (command.held && command.write && (command.ids.empty() || command.discard)) {
-    PrintError("--held --write needs --id, and excludes --discard");
+  const bool kept = command.held || command.ended;
+  if (kept && command.write && (command.ids.empty() || command.discard)) {
+    PrintError(absl::StrCat(command.held ? "--held" : "--ended",
+                            " --write needs --id, and excludes --discard"));
+    return kUsage;
+  }
+  if (!kept && !(command.ids.empty() && command.attributes.empty())) {
+    PrintError("--id and --only need --held or --ended");
     return kUsage;
   }
   Exit exit = kOk;
@@ -175,17 +166,16 @@ Exit RunOwed(const OwedCommand& command) {
   if (!config) return exit;
   const std::optional<std::vector<Mapping>> chosen = ChooseMappings(*config, command.mappings);
   if (!chosen) return kUsage;
-  if (command.ended) return PrintEnded(*config, *chosen);
   absl::StatusOr<client::Client> client = client::Client::Connect(config->fastpath);
   if (!client.ok()) return Refused(client.status());
   if (command.write) {
     if (absl::Status own = CheckOwnDatabase(*client, *config, command.config); !own.ok())
       return Refused(own);
   }
-  if (command.held) {
-    const absl::Status status =
-        ServeHeld(*client, config->postgres, *chosen,
-                  {command.write, command.discard, command.ids, command.attributes});
+  if (kept) {
+    const absl::Status status = ServeKept(*client, *config, *chosen,
+                                          {command.held ? Kept::kHeld : Kept::kEnded, command.write,
+                                           command.discard, command.ids, command.attributes});
     return status.ok() ? kOk : Refused(status);
   }
   const absl::StatusOr<std::vector<api::Table>> tables = TablesThatMayOwe(*client, *chosen);
@@ -232,23 +222,23 @@ void AddOwed(CLI::App& app, Exit& exit) {
   added
       ->add_flag(
           "--ended", command->ended,
-          "Print as JSON the unwritten drafts that a DELETE has ended in the last seven days")
-      ->excludes("--all", "--wait", "--write", "--discard");
+          "Print as JSON the drafts that a DELETE or a repair has ended in the last seven days; "
+          "--write then saves those of --id again, unless their items have newer saves")
+      ->excludes("--all", "--wait");
   added
       ->add_flag("--held", command->held,
                  "Print as JSON the drafts that may be those of a deleted row; --write and "
                  "--discard then apply to these")
       ->excludes("--all", "--wait", "--ended");
-  added->add_option("--id", command->ids, "Only these held drafts")
+  added->add_option("--id", command->ids, "Only these held or ended drafts")
       ->delimiter(',')
-      ->allow_extra_args(false)
-      ->needs("--held");
+      ->allow_extra_args(false);
   added
       ->add_option("--only", command->attributes,
-                   "Write only these attributes of a held draft, and discard its others")
+                   "Write only these attributes; the others of a held draft are discarded")
       ->delimiter(',')
       ->allow_extra_args(false)
-      ->needs("--held", "--write");
+      ->needs("--write");
   added->callback([command, &exit] { exit = RunOwed(*command); });
 }
 

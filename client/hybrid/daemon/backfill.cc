@@ -151,6 +151,8 @@ void Backfill::SweepAndEnd(const std::vector<Mappings::Job>& jobs) {
       End(job, status.ok() ? Finish(job) : status);
     };
     tasks.push_back({job.binding, *job.record.sweep, job.record.prefixes, done});
+    if (job.record.doubts_drafts)
+      tasks.back().cause.doubted = ReplaceableDrafts(job.binding->mapping.mapping(), job.record);
   }
   SweepTogether(records_, projector_, tasks, counters_, jobs.front().stop);
 }

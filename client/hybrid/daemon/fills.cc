@@ -214,7 +214,8 @@ void Fills::Write(const FillSnapshot& snapshot, const Batch& batch, FetchedRows 
   for (Row& row : fetched.rows) {
     if (!rows.SubmitNow(std::move(row)).ok()) done(Projector::End::kTooOld);
   }
-  for (client::Projection& row : deletions) projector_.Submit({{.row = std::move(row)}}, done);
+  for (client::Projection& row : deletions)
+    projector_.Submit({{.row = std::move(row), .cause = copy.cause}}, done);
   for (Aside& note : notes) {
     ++note.position.ordinal;  // A note that is written meanwhile stays.
     projector_.Forget(note.mapping, {note.row}, note.position, done);

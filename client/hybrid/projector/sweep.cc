@@ -168,7 +168,7 @@ class Sweeping {
     ++counters_.removed;
     client::Projection row{key, rules_.name, position.Encode(), owned_};
     row.gone = true;
-    projector_.Submit({{.row = std::move(row)}}, [](Projector::End) {});
+    projector_.Submit({{.row = std::move(row), .cause = task_.cause}}, [](Projector::End) {});
     return absl::OkStatus();
   }
 

@@ -79,7 +79,7 @@ absl::StatusOr<Backlog> CountBacklog(client::Client& client, const std::string& 
                      [](uint32_t, const client::OwedPage&) { return absl::OkStatus(); });
 }
 
-std::string RefusalOf(const client::OwedRow& row) {
+std::string ShownReason(const client::OwedRow& row) {
   return WithoutOldMessage(row.refusal).value_or(row.refusal);
 }
 
@@ -115,7 +115,7 @@ absl::StatusOr<Backlog> SampleRefused(client::Client& client, const std::string&
     }
     if (!walk.Advance(*step, page)) continue;
     for (const client::OwedRow& row : page->rows) {
-      if (rows.size() < limit) rows.push_back({row.key, RefusalOf(row)});
+      if (rows.size() < limit) rows.push_back({row.key, ShownReason(row)});
     }
     if (page->after.empty()) backlog.Add(*page);
   }

@@ -45,7 +45,7 @@ inline std::string WriteBehindTopic(const std::string& table) { return "write_be
 
 // Earlier releases stored PostgreSQL's message, which may quote the whole row. The first function
 // leaves it out, and the second removes it from Fastpath. `limit` is for each page's receipts.
-std::string RefusalOf(const client::OwedRow& row);
+std::string ShownReason(const client::OwedRow& row);
 absl::Status RewriteOldReasons(client::Client& client, const std::string& table,
                                std::chrono::milliseconds limit, const std::stop_token& stop);
 

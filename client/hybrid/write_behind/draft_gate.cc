@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/postgres/texts.h"
+#include "client/hybrid/rows/origins.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -75,11 +76,17 @@ absl::StatusOr<std::vector<bool>> DraftGate::Admit(Postgres& postgres, const Ent
   if (!Covers(deletions_.Reached(mapping), needed)) AwaitStream(needed);
   const Lsn reached = deletions_.Reached(mapping);  // A deletion is opened before this passes it.
   std::vector<bool> admitted(rows.size(), true);
-  for (size_t i = 0; i < sightings.size(); ++i) {
+  for (size_t i = 0; i < sightings.size(); ++i)
     admitted[i] = sightings[i].TakesDrafts(reached, deletions_.Has(mapping, owed[i]->key));
+  // A key is marked before its deletion is closed.
+  const auto deleted = FindDeleted(postgres, OriginTarget(table.mapping()), owed);
+  if (!deleted.ok()) return deleted.status();
+  for (size_t i = 0; i < rows.size(); ++i) {
+    admitted[i] = admitted[i] && !(*deleted)[i];
+    if (!admitted[i]) ++refusals_;
+    if (sightings.empty()) continue;
     Remember({mapping, KeyBytes(owed[i]->key)},
              admitted[i] ? RowSighting{locked->transaction} : sightings[i]);
-    if (!admitted[i]) ++refusals_;
   }
   return admitted;
 }

@@ -1,4 +1,4 @@
-// Lets drafts into a row only if no DELETE of its key is on its way to the seeder
+// Lets drafts into a row only if the seeder has had each DELETE of its key, and the INSERT after it
 // (client/hybrid/DESIGN.md "Held drafts").
 //
 // Threads: any; calls block. Ownership: the deletions outlive it.

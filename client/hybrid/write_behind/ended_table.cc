@@ -1,7 +1,6 @@
 #include "client/hybrid/write_behind/ended_table.h"
 
 #include <bit>
-#include <optional>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
@@ -86,23 +85,6 @@ absl::Status PruneEnded(Postgres& postgres, const std::string& target) {
       .status();
 }
 
-absl::Status ReadEnded(Postgres& postgres, const std::string& target,
-                       absl::FunctionRef<void(const std::string&)> visit) {
-  const absl::StatusOr<bool> there = kEndedTable.Exists(postgres);
-  if (!there.ok() || !*there) return there.status();
-  absl::Status status = postgres.BeginRows(
-      absl::StrCat("SELECT pg_catalog.row_to_json(line) FROM (SELECT target AS table, key, ",
-                   "version, drafts AS values, ended_at FROM fastpath_pair.ended WHERE target = ",
-                   postgres.Quote(target), " ORDER BY id) line"),
-      "read fastpath_pair.ended");
-  if (!status.ok()) return status;
-  while (true) {
-    const absl::StatusOr<std::optional<Rows>> row = postgres.NextRow();
-    if (!row.ok() || !*row) return row.status();
-    visit(std::string((*row)->text(0, 0)));
-  }
-}
-
 absl::Status KeepHeld(Postgres& postgres, const Mapping& mapping, const OwedRows& rows) {
   return KeepUnder(postgres, mapping, HeldTarget(mapping.into), rows,
                    [](const client::OwedRow& row) {
@@ -131,30 +113,34 @@ absl::StatusOr<uint64_t> CountHeld(Postgres& postgres, const std::vector<Mapping
   return NumberOf<uint64_t>(count->text(0, 0));
 }
 
-absl::StatusOr<std::vector<HeldDraft>> ReadHeld(Postgres& postgres, const std::string& table,
+absl::StatusOr<std::vector<KeptDraft>> ReadKept(Postgres& postgres, Kept kept,
+                                                const std::string& table,
                                                 const std::vector<uint64_t>& ids, uint64_t after) {
-  std::vector<HeldDraft> page;
+  std::vector<KeptDraft> page;
   const absl::StatusOr<bool> there = kEndedTable.Exists(postgres);
   if (!there.ok()) return there.status();
   if (!*there) return page;
   const absl::StatusOr<Rows> rows = postgres.Query(
-      absl::StrCat("SELECT id, key, drafts, pg_catalog.to_json(ended_at) FROM fastpath_pair.ended "
-                   "WHERE target = ",
-                   postgres.Quote(HeldTarget(table)), " AND id > ", after,
+      absl::StrCat("SELECT id, key, drafts, pg_catalog.to_json(ended_at), version "
+                   "FROM fastpath_pair.ended WHERE target = ",
+                   postgres.Quote(kept == Kept::kHeld ? HeldTarget(table) : table), " AND id > ",
+                   after,
                    ids.empty() ? "" : absl::StrCat(" AND id IN (", absl::StrJoin(ids, ","), ")"),
                    " ORDER BY id LIMIT ", kHeldPageRows),
-      "read the held drafts");
+      "read fastpath_pair.ended");
   if (!rows.ok()) return rows.status();
   for (int i = 0; i < rows->size(); ++i) {
     page.push_back({NumberOf<uint64_t>(rows->text(i, 0)), std::string(rows->text(i, 1)),
-                    std::string(rows->text(i, 2)), std::string(rows->text(i, 3))});
+                    std::string(rows->text(i, 2)), std::string(rows->text(i, 3)),
+                    NumberOf<uint64_t>(rows->text(i, 4))});
   }
   return page;
 }
 
-absl::Status DeleteHeld(Postgres& postgres, uint64_t id) {
+absl::Status DeleteKept(Postgres& postgres, uint64_t id) {
   return postgres
-      .Query(absl::StrCat("DELETE FROM fastpath_pair.ended WHERE id = ", id), "delete a held draft")
+      .Query(absl::StrCat("DELETE FROM fastpath_pair.ended WHERE id = ", id),
+             "delete from fastpath_pair.ended")
       .status();
 }
 

@@ -17,7 +17,6 @@
 #include <string>
 #include <vector>
 
-#include "absl/functional/function_ref.h"
 #include "client/hybrid/mapping/pair_config.h"
 #include "client/hybrid/write_behind/versions.h"
 
@@ -29,25 +28,24 @@ extern const OwnTable kEndedTable;
 absl::Status KeepEnded(Postgres& postgres, const Mapping& mapping, const OwedRows& rows);
 // Makes the table if it is missing, and deletes the target's old rows. Outside of a transaction.
 absl::Status PruneEnded(Postgres& postgres, const std::string& target);
-// Calls `visit` with a JSON object for each row, oldest first.
-absl::Status ReadEnded(Postgres& postgres, const std::string& target,
-                       absl::FunctionRef<void(const std::string&)> visit);
-
-struct HeldDraft {
-  uint64_t id = 0;
-  // The columns as JSON.
-  std::string key;
-  std::string drafts;
-  std::string held_at;
-};
-
 // As KeepEnded.
 absl::Status KeepHeld(Postgres& postgres, const Mapping& mapping, const OwedRows& rows);
 absl::StatusOr<uint64_t> CountHeld(Postgres& postgres, const std::vector<Mapping>& mappings);
-// Returns the next few after this id, oldest first. Without `ids` it reads all of the table.
-absl::StatusOr<std::vector<HeldDraft>> ReadHeld(Postgres& postgres, const std::string& table,
-                                                const std::vector<uint64_t>& ids, uint64_t after);
-absl::Status DeleteHeld(Postgres& postgres, uint64_t id);
 std::string HeldWarning(uint64_t count);
+
+enum class Kept : uint8_t { kEnded, kHeld };
+struct KeptDraft {
+  uint64_t id = 0;
+  // Three columns as JSON.
+  std::string key;
+  std::string drafts;
+  std::string ended_at;
+  uint64_t version = 0;
+};
+// Returns the next few after this id, oldest first. Without `ids` it reads all of the table.
+absl::StatusOr<std::vector<KeptDraft>> ReadKept(Postgres& postgres, Kept kept,
+                                                const std::string& table,
+                                                const std::vector<uint64_t>& ids, uint64_t after);
+absl::Status DeleteKept(Postgres& postgres, uint64_t id);
 
 }  // namespace fastpath::hybrid

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "client/hybrid/postgres/texts.h"
 
 namespace fastpath::hybrid {
 
@@ -74,6 +75,11 @@ std::string RowStatements::Select(const List& rows) const {
                       Values(rows, keys_), " JOIN ", table_, " had ON ", SameKey("had"));
 }
 
+std::string RowStatements::Find(const List& rows) const {
+  return absl::StrCat("SELECT owed.place FROM ", Values(rows, keys_), " JOIN ", table_, " had ON ",
+                      SameKey("had"));
+}
+
 std::string RowStatements::OlderThan(const List& rows, uint32_t transaction) const {
   return absl::StrCat("SELECT place FROM (", Writers(rows, transaction), ") writers WHERE older");
 }
@@ -109,6 +115,24 @@ std::string RowStatements::Insert(const List& rows) const {
 std::string RowStatements::Delete(const List& rows) const {
   return absl::StrCat("DELETE FROM ", table_, " had USING ", Values(rows, keys_), " WHERE ",
                       SameKey("had"));
+}
+
+std::optional<Row> KeyRowOf(const EntityTable& table, const client::Key& key) {
+  const absl::StatusOr<std::vector<std::string>> texts = table.KeyTexts(key);
+  if (!texts.ok()) return std::nullopt;
+  Row row(table.relation().columns.size());
+  for (size_t i = 0; i < texts->size(); ++i) row[table.key_columns()[i]] = Datum::Of((*texts)[i]);
+  return row;
+}
+
+absl::StatusOr<std::vector<bool>> FindRows(Postgres& postgres, const EntityTable& table,
+                                           const RowStatements::List& keys) {
+  const absl::StatusOr<Rows> found = postgres.Query(
+      RowStatements(postgres, table, Led::kDrafts).Find(keys), "look for deleted rows");
+  if (!found.ok()) return found.status();
+  std::vector<bool> there(keys.size());
+  for (int i = 0; i < found->size(); ++i) there[NumberOf<size_t>(found->text(i, 0))] = true;
+  return there;
 }
 
 }  // namespace fastpath::hybrid

@@ -3,6 +3,7 @@
 // Threads: the connection's. Ownership: the connection and the table outlive it.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -23,6 +24,7 @@ class RowStatements {
   // For each row that exists: its place in the list, then all columns of the relation. Only the
   // written ones have their values.
   std::string Select(const List& rows) const;
+  std::string Find(const List& rows) const;  // The places of the rows that exist.
   // The places of the rows that were last written before this transaction.
   std::string OlderThan(const List& rows, uint32_t transaction) const;
   // For each row that exists: its place, its xmin, and whether that is before this transaction.
@@ -44,5 +46,11 @@ class RowStatements {
   std::vector<size_t> columns_;  // Indexes in the relation: the key's, then the written ones.
   const size_t keys_;
 };
+
+// A row of the table that has only the values of this key. Nothing: no row can have it.
+std::optional<Row> KeyRowOf(const EntityTable& table, const client::Key& key);
+// Whether each of these rows exists.
+absl::StatusOr<std::vector<bool>> FindRows(Postgres& postgres, const EntityTable& table,
+                                           const RowStatements::List& keys);
 
 }  // namespace fastpath::hybrid

@@ -13,6 +13,7 @@
 #include "client/hybrid/rows/launch.h"
 #include "client/hybrid/state/records.h"
 #include "client/hybrid/state/replaced_drafts.h"
+#include "client/hybrid/write_behind/deleted_keys.h"
 #include "client/hybrid/write_behind/ended_table.h"
 #include "client/hybrid/write_behind/row_statements.h"
 #include "client/hybrid/write_behind/settle_deleted.h"
@@ -91,11 +92,9 @@ class Seeding {
   };
 
   void ChooseFields(Open& item) const {
-    const absl::StatusOr<std::vector<std::string>> texts = table_.KeyTexts(item.request->key);
-    if (!texts.ok()) return;  // The item of another mapping.
-    item.key.resize(table_.relation().columns.size());
-    for (size_t i = 0; i < texts->size(); ++i)
-      item.key[table_.key_columns()[i]] = Datum::Of((*texts)[i]);
+    std::optional<Row> key = KeyRowOf(table_, item.request->key);
+    if (!key) return;  // The item of another mapping.
+    item.key = *std::move(key);
     const bool gone = item.request->gone;
     item.may_end = gone && table_.mapping().EndsDrafts();
     const SeedCause& cause = item.request->cause;
@@ -160,8 +159,8 @@ class Seeding {
         item.tainted &= !item.drafts.empty();
       } else if (item.tainted || item.request->gone || item.request->cause.inserted ||
                  item.request->cause.doubted) {
-        const bool uncut =
-            item.tainted && item.request->cause.deletion->kind == Deletion::Kind::kSkipped;
+        const DeletionMark& deletion = item.request->cause.deletion;
+        const bool uncut = item.tainted && deletion && deletion->kind == Deletion::Kind::kSkipped;
         item.left = {**owed, item.key, item.version, item.may_end, item.tainted, uncut};
       } else {
         item.Skip(**owed);
@@ -348,16 +347,19 @@ class Seeding {
     return absl::OkStatus();
   }
 
-  // Such a draft may also be the row's own, if SQL has written its column.
+  // Such a draft may also be the row's own, if SQL has written its column. A row that is gone may
+  // have been lost in a restore.
   absl::Status KeepDoubted() {
     std::vector<client::OwedRow> replaced;
     uint64_t guessed = 0;
     for (const Open& item : open_) {
-      if (!item.request->cause.doubted || !item.row) continue;
+      const SeedCause& cause = item.request->cause;
+      const bool lost = item.request->gone && !cause.announced && !item.left;
+      if (!cause.doubted || !(item.row || lost)) continue;
       client::OwedRow row = ReplacedOf(item);
       if (row.values.empty()) continue;
       replaced.push_back(std::move(row));
-      item.outcome->replaced = !item.request->cause.announced;
+      item.outcome->replaced = item.row && !cause.announced;
       if (item.outcome->replaced) ++guessed;
     }
     if (replaced.empty()) return absl::OkStatus();
@@ -424,10 +426,14 @@ class Seeding {
 absl::StatusOr<std::vector<SeedOutcome>> SeedItems(
     client::Client& client, Postgres& postgres, SeedTable& table, SeedGuard guard,
     const std::vector<const Seeds::Request*>& requests) {
-  const absl::StatusOr<std::vector<bool>> tainted =
-      FindTainted(client, table.table.mapping(), requests);
+  absl::StatusOr<std::vector<bool>> tainted = FindTainted(client, table.table.mapping(), requests);
   if (!tainted.ok()) return absl::UnavailableError(tainted.status().message());
-  return Seeding(client, postgres, table, guard, requests, *tainted).Run();
+  DeletedKeys deleted(postgres, table.table, requests);
+  if (absl::Status status = deleted.Begin(*tainted); !status.ok()) return status;
+  auto outcomes = Seeding(client, postgres, table, guard, requests, *tainted).Run();
+  if (!outcomes.ok()) return outcomes;
+  if (absl::Status status = deleted.End(*outcomes); !status.ok()) return status;
+  return outcomes;
 }
 
 }  // namespace fastpath::hybrid

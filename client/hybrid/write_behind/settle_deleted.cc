@@ -6,7 +6,6 @@
 #include <set>
 #include <utility>
 
-#include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/rows/items.h"
 #include "client/hybrid/rows/receipts.h"
 #include "client/hybrid/state/records.h"
@@ -55,12 +54,7 @@ absl::StatusOr<std::vector<bool>> FindRowsAgain(Postgres& postgres, const Entity
                                                 const LeftList& items) {
   RowStatements::List keys;
   for (const LeftDrafts* const item : items) keys.push_back(&item->key);
-  const absl::StatusOr<Rows> found = postgres.Query(
-      RowStatements(postgres, table, Led::kDrafts).Select(keys), "look for deleted rows");
-  if (!found.ok()) return found.status();
-  std::vector<bool> back(items.size());
-  for (int i = 0; i < found->size(); ++i) back[NumberOf<size_t>(found->text(i, 0))] = true;
-  return back;
+  return FindRows(postgres, table, keys);
 }
 
 // Drafts that cannot end stay owed while their key has no row, and so need no lock.

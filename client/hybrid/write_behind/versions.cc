@@ -3,6 +3,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/rows/key.h"
+#include "client/hybrid/rows/origins.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -21,18 +22,14 @@ RETURNS boolean LANGUAGE plpgsql AS $$ BEGIN
   RETURN $3 > 0 AND FOUND;
 END $$;)";
 
-// CREATE SCHEMA IF NOT EXISTS needs the right to create, even if the schema exists.
-constexpr char kMakeSchema[] = R"(DO $$ BEGIN
-  IF pg_catalog.to_regnamespace('fastpath_pair') IS NULL THEN CREATE SCHEMA fastpath_pair; END IF;
-END $$;
-)";
-
 constexpr char kSameItem[] = "had.target = item.target AND had.key = item.key";
 
 // A relation `item` with the columns place, target, key and version. If the target were a constant,
 // the planner would take a new target for rare, and read all its versions.
-std::string VersionValues(const Postgres& postgres, const OwedRows& rows) {
-  const std::string target = postgres.Quote(rows.front()->key.table);
+std::string VersionValues(const Postgres& postgres, const OwedRows& rows,
+                          const std::string& other_target = "") {
+  const std::string target =
+      postgres.Quote(other_target.empty() ? rows.front()->key.table : other_target);
   std::string sql = "(VALUES ";
   for (size_t i = 0; i < rows.size(); ++i) {
     const client::Key& key = rows[i]->key;
@@ -142,13 +139,27 @@ absl::Status RaiseVersions(Postgres& postgres, const OwedRows& rows) {
       .status();
 }
 
-absl::Status ClearOrigins(Postgres& postgres, const std::string& target, const OwedRows& rows) {
+absl::Status SetOrigins(Postgres& postgres, const std::string& target, const OwedRows& rows,
+                        int64_t origin) {
   return postgres
       .Query(absl::StrCat("INSERT INTO fastpath_pair.versions SELECT ", postgres.Quote(target),
-                          ", key, 0 FROM ", VersionValues(postgres, rows),
-                          " ON CONFLICT (target, key) DO UPDATE SET version = 0"),
-             "note that rows have their own drafts")
+                          ", key, ", origin, " FROM ", VersionValues(postgres, rows, target),
+                          " ON CONFLICT (target, key) DO UPDATE SET version = ", origin),
+             "note whether rows have their own drafts")
       .status();
+}
+
+absl::StatusOr<std::vector<bool>> FindDeleted(Postgres& postgres, const std::string& target,
+                                              const OwedRows& rows) {
+  const absl::StatusOr<Rows> found =
+      postgres.Query(absl::StrCat("SELECT item.place FROM ", VersionValues(postgres, rows, target),
+                                  " JOIN fastpath_pair.versions had ON ", kSameItem,
+                                  " WHERE had.version = ", kRowDeleted),
+                     "look for the keys of deleted rows");
+  if (!found.ok()) return found.status();
+  std::vector<bool> deleted(rows.size());
+  for (int i = 0; i < found->size(); ++i) deleted[NumberOf<size_t>(found->text(i, 0))] = true;
+  return deleted;
 }
 
 absl::Status LowerVersions(Postgres& postgres, const OwedRows& rows) {

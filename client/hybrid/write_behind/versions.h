@@ -31,6 +31,12 @@ namespace fastpath::hybrid {
 // A writer waits for a row that another transaction has locked, or skips it.
 enum class IfLocked : uint8_t { kWait, kSkip };
 
+// CREATE SCHEMA IF NOT EXISTS needs the right to create, even if the schema exists.
+inline constexpr char kMakeSchema[] = R"(DO $$ BEGIN
+  IF pg_catalog.to_regnamespace('fastpath_pair') IS NULL THEN CREATE SCHEMA fastpath_pair; END IF;
+END $$;
+)";
+
 // A table of the schema fastpath_pair.
 struct OwnTable {
   const char* name;
@@ -59,8 +65,11 @@ absl::StatusOr<std::vector<uint64_t>> ReadVersions(Postgres& postgres, const Owe
 // The transactions that raised them last. 0: none did, or it is too old to be compared.
 absl::StatusOr<std::vector<uint64_t>> ReadRaisers(Postgres& postgres, const OwedRows& rows);
 absl::Status RaiseVersions(Postgres& postgres, const OwedRows& rows);
-// Sets the origins of locked rows to 0 (rows/origins.h).
-absl::Status ClearOrigins(Postgres& postgres, const std::string& target, const OwedRows& rows);
+// For the origins of rows (rows/origins.h). These two need no transaction.
+absl::Status SetOrigins(Postgres& postgres, const std::string& target, const OwedRows& rows,
+                        int64_t origin);
+absl::StatusOr<std::vector<bool>> FindDeleted(Postgres& postgres, const std::string& target,
+                                              const OwedRows& rows);
 // Sets locked versions to just below those of the rows (lost_versions.h).
 absl::Status LowerVersions(Postgres& postgres, const OwedRows& rows);
 

@@ -213,7 +213,7 @@ class RowsWrite {
     if (updates_.empty()) return absl::OkStatus();
     owed.clear();
     for (const size_t place : updates_) owed.push_back(owed_[place]);
-    return ClearOrigins(postgres_, OriginTarget(table_.mapping()), owed);
+    return SetOrigins(postgres_, OriginTarget(table_.mapping()), owed, 0);
   }
 
   absl::Status CheckInserted() {

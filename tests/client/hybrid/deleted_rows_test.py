@@ -75,7 +75,8 @@ class DeletedRows(seeded.Case):
         self.assertEqual([key for key, _ in self.listed("--ended")], [1, 2, 3, 4, 5])
         self.assertEqual(sorted(item["id"] for item in self.table.scan()["Items"]), [3, 6])
         self.daemon.do("verify")
-        self.assertEqual(self.notes_after_inserting(*range(1, 7)), ["new", "new", "after", "new", "new", "early"])
+        self.assertEqual(self.notes_after_inserting(*range(1, 7)), ["new"] * 5 + ["early"])
+        self.assertEqual(self.listed("--held"), [(3, "after")])
 
     def test_keys_reused_changes_nothing_for_the_daemon(self):
         self.begin_late("choice", ENDS + "# choice\n")
@@ -124,7 +125,8 @@ class DeletedRows(seeded.Case):
         self.edit_config(LATE, ENDS)
         pair.eventually("the item is gone", lambda: self.item(1) is None)
         self.assertEqual(self.listed("--ended"), [(1, "secret")])
-        self.assertEqual(self.notes_after_inserting(1, 2, 4), ["new", "after", "secret", "after"])
+        self.assertEqual(self.notes_after_inserting(1, 2, 4), ["new", "new", "secret", "after"])
+        self.assertEqual(self.listed("--held"), [(2, "after")])
 
     def test_a_daemon_that_is_stopped_across_the_delete_and_the_insert(self):
         self.begin_late("stopped", rows=4)
@@ -158,7 +160,8 @@ class DeletedRows(seeded.Case):
         # A deposed daemon's write of an ended draft would be stale.
         self.assertEqual(self.sql("SELECT fastpath_pair.claim('@', ARRAY[key #>> '{id,N}'], version)"
                                   " FROM fastpath_pair.ended WHERE target = '@'").split(), ["f", "f"])
-        self.assertEqual(self.notes_after_inserting(1, 2, 3, 4), ["new", "after", "new", "after"])
+        self.assertEqual(self.notes_after_inserting(1, 2, 3, 4), ["new"] * 4)
+        self.assertEqual(self.listed("--held"), [(2, "after"), (4, "after")])
 
     def test_a_copy_ends_the_drafts_of_a_delete_that_a_row_filter_has_hidden(self):
         self.begin_late("filtered")
@@ -235,7 +238,8 @@ class DeletedRows(seeded.Case):
         self.sql("DELETE FROM @ WHERE id = 2")
         fastpath.do("backup", "restore", fastpath.data / "saved")
         self.start()
-        self.assertEqual(self.notes_after_inserting(1, 2), ["secret", "new", "-"])
+        self.assertEqual(self.notes_after_inserting(1, 2), ["new", "new", "-"])
+        self.assertEqual((self.listed("--held"), self.listed("--ended")), ([(1, "secret")], [(2, "secret")]))
 
     def test_check_prints_the_sql_for_ended_drafts(self):
         self.make("rights", ENDS)

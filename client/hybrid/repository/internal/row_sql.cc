@@ -165,7 +165,7 @@ Statement RowSql::KeepOrigin(uint64_t seen) const {
       QuotedTable(table_->relation()), " had", Where(statement, seen),
       " FOR NO KEY UPDATE ON CONFLICT (target, key) DO UPDATE SET version = CASE "
       "WHEN kept.xmin::text::bigint = excluded.version THEN kept.version ELSE excluded.version "
-      "END");
+      "END WHERE kept.version >= 0");
   return statement;
 }
 

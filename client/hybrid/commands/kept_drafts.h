@@ -1,4 +1,5 @@
-// `fastpath-pair owed --held`: prints, writes or discards held drafts.
+// `fastpath-pair owed --held` and `--ended`: prints, writes or discards the drafts that PostgreSQL
+// keeps beside their rows.
 //
 // Threads: one; the call blocks.
 #pragma once
@@ -10,17 +11,20 @@
 #include "absl/status/status.h"
 #include "client/client.h"
 #include "client/hybrid/mapping/pair_config.h"
+#include "client/hybrid/write_behind/ended_table.h"
 
 namespace fastpath::hybrid {
 
-struct HeldChoice {
+struct KeptChoice {
+  Kept kept = Kept::kHeld;
   bool write = false;
   bool discard = false;
   std::vector<uint64_t> ids;            // Empty: all.
   std::vector<std::string> attributes;  // Only these are written. Empty: all.
 };
 
-absl::Status ServeHeld(client::Client& client, const PairConfig::Postgres& server,
-                       const std::vector<Mapping>& mappings, const HeldChoice& choice);
+// A draft that cannot be written is reported, and stops no other.
+absl::Status ServeKept(client::Client& client, const PairConfig& config,
+                       const std::vector<Mapping>& mappings, const KeptChoice& choice);
 
 }  // namespace fastpath::hybrid
