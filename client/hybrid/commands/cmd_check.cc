@@ -6,6 +6,7 @@
 
 #include "client/hybrid/commands/commands.h"
 #include "client/hybrid/commands/server_option.h"
+#include "client/hybrid/modes/draft_guards.h"
 #include "client/hybrid/postgres/print.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/projector/targets.h"
@@ -101,6 +102,9 @@ void CheckFastpath(Postgres& postgres, PairConfig config, const std::string& fil
       client.ok() ? CompareWithPairs(*client, config, file, found) : client.status();
   if (!asked.ok())
     found.notes.push_back("it is unknown whether another pair has this `slot`: " + Words(asked));
+  std::optional<Records> records;
+  if (client.ok() && !absl::IsUnavailable(asked)) records.emplace(*client, config.postgres.slot);
+  CheckDraftGuards(postgres, records ? &*records : nullptr, config, found);
   if (client.ok() && !absl::IsUnavailable(asked))
     asked = CompareWithItems(postgres, *client, config, found);
   if (!asked.ok()) {

@@ -3,6 +3,7 @@
 #include <cstdio>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -12,6 +13,7 @@
 #include "client/client.h"
 #include "client/hybrid/commands/commands.h"
 #include "client/hybrid/commands/sql_commands.h"
+#include "client/hybrid/modes/draft_guards.h"
 #include "client/hybrid/modes/guards.h"
 #include "client/hybrid/modes/move.h"
 #include "client/hybrid/postgres/postgres.h"
@@ -59,6 +61,26 @@ absl::Status DropPublication(Postgres& postgres, const std::string& name) {
     Say(absl::StrCat("the publication ", name, " belongs to another role, who can run: ", sql));
   } else {
     return rows.status();
+  }
+  return absl::OkStatus();
+}
+
+absl::Status UnguardDrafts(Postgres& postgres, const PairConfig& config) {
+  const auto found = FindGuardChanges(postgres, nullptr, {.postgres = config.postgres});
+  if (!found.ok()) return found.status();
+  std::set<std::string> names;
+  for (const Mapping& mapping : config.mappings) names.insert(mapping.name);
+  for (const GuardChange& guard : *found) names.insert(guard.mapping);
+  for (const GuardChange& guard : *found) {
+    if (guard.owner.empty()) continue;
+    names.erase(guard.mapping);
+    Say(absl::StrCat("SQL cannot change the drafts' columns until ", guard.owner, " runs: ",
+                     Guards(postgres, config.postgres.slot, guard.mapping, kWritersLimit)
+                         .SqlToUnguardDrafts(guard.table)));
+  }
+  for (const std::string& name : names) {
+    Guards guards(postgres, config.postgres.slot, name, kWritersLimit);
+    if (absl::Status status = guards.Remove(Guard::kDrafts); !status.ok()) return status;
   }
   return absl::OkStatus();
 }
@@ -147,11 +169,7 @@ absl::Status Drop(const PairConfig& config, const DropCommand& command) {
   }
   absl::Status status = LeaveSlot(*postgres, config.postgres.slot);
   if (status.ok()) status = DropPublication(*postgres, config.postgres.publication);
-  for (const Mapping& mapping : config.mappings) {
-    if (status.ok())
-      status =
-          Guards(*postgres, records.pair(), mapping.name, kWritersLimit).Remove(Guard::kDrafts);
-  }
+  if (status.ok()) status = UnguardDrafts(*postgres, config);
   if (status.ok()) status = TellOfFreshTables(*client, records.pair());
   if (status.ok()) status = TellOfProtection(*client, *mappings);
   if (!status.ok() || !command.forget) return status;

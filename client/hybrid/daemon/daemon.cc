@@ -16,6 +16,7 @@
 #include "client/hybrid/daemon/cluster_change.h"
 #include "client/hybrid/daemon/fills.h"
 #include "client/hybrid/daemon/follower.h"
+#include "client/hybrid/daemon/guard_keeper.h"
 #include "client/hybrid/daemon/held_watch.h"
 #include "client/hybrid/daemon/leftovers.h"
 #include "client/hybrid/daemon/mappings.h"
@@ -28,6 +29,7 @@
 #include "client/hybrid/postgres/times.h"
 #include "client/hybrid/projector/bulletin.h"
 #include "client/hybrid/projector/join_reader.h"
+#include "client/hybrid/projector/notes.h"
 #include "client/hybrid/projector/slot.h"
 #include "client/hybrid/projector/sweep.h"
 #include "client/hybrid/sql/copier.h"
@@ -307,8 +309,12 @@ absl::Status Daemon::Follow() {
   const absl::StatusOr<Modes> modes = ReadModes(*client_, records_.pair());
   if (!modes.ok()) return modes.status();
   Mappings mappings(config, *modes, postgres_, *client_, records_, waiting_, counters_);
+  absl::StatusOr<Names> guarded = NoteGuarded(records_, config.mappings);
+  if (!guarded.ok()) return guarded.status();
   const absl::StatusOr<Start> start = Prepare(mappings);
   if (!start.ok()) return start.status();
+  const GuardKeeper guards(postgres_, config, *std::move(guarded), records_, counters_.notices);
+  if (absl::Status status = RewriteOldNotes(records_, config.mappings); !status.ok()) return status;
   projector_.DropAll();  // This stream and its copies repeat the open changes of the last one.
   if (absl::Status status = projector_.Open(); !status.ok()) return status;
   for (const std::string& name : mappings.left()) {

@@ -25,7 +25,7 @@ struct GuardRule {
   const char*
       setting;  // A transaction passes if this setting has one of the `passes`. May be null.
   const char* passes;
-  const char* message;  // $0 is the entity.
+  const char* message;  // $0 is the entity. Null: the guard has a function of its own.
   const char* hint;
 };
 constexpr std::array<GuardRule, 4> kGuardRules = {{
@@ -33,8 +33,7 @@ constexpr std::array<GuardRule, 4> kGuardRules = {{
      "Try again later."},
     {"pause", "25006", nullptr, nullptr, "writes to $0 are paused while its leader changes",
      "Try again later."},
-    {"drafts", "55000", "fastpath.write_behind", "'drafts', 'rows'",
-     "Fastpath leads the drafts of $0", "Write them to Fastpath."},
+    {"drafts", "55000", "fastpath.write_behind", "'drafts', 'rows'", nullptr, nullptr},
     {"rows", "55000", "fastpath.write_behind", "'rows'", "Fastpath leads $0",
      "Write it to Fastpath."},
 }};
@@ -47,6 +46,57 @@ IF pg_catalog.to_regprocedure('fastpath_pair.refuse()') IS NULL THEN
                 SCHEMA = TG_TABLE_SCHEMA, TABLE = TG_TABLE_NAME;
   END $$;
 END IF; END $do$)";
+
+// The arguments are the pair, the mapping, the digest of the columns, 'direct' or 'nested', and the
+// columns. The trigger does not depend on them, so they can be dropped or retyped. A foreign key's
+// action runs in a trigger, so its statement is nested. Never-change: the first three arguments.
+constexpr char kRefuseDraftsFunction[] = R"(DO $do$ BEGIN
+IF NOT EXISTS (SELECT FROM pg_catalog.pg_proc WHERE proname = 'refuse_drafts'
+    AND pronamespace = 'fastpath_pair'::pg_catalog.regnamespace) THEN
+  CREATE FUNCTION fastpath_pair.refuse_drafts() RETURNS trigger LANGUAGE plpgsql AS $$
+  DECLARE draft record; changed boolean; BEGIN
+    FOR draft IN SELECT attname, attnum FROM pg_catalog.pg_attribute
+        WHERE attrelid = TG_RELID AND attname = ANY (TG_ARGV[4:]::name[]) LOOP
+      EXECUTE pg_catalog.format(
+        'SELECT pg_catalog.record_image_ne(ROW(($1).%1$I), ROW(($2).%1$I))', draft.attname)
+        INTO changed USING OLD, NEW;
+      CONTINUE WHEN NOT changed;
+      CONTINUE WHEN TG_ARGV[3] = 'nested' AND EXISTS (SELECT FROM pg_catalog.pg_constraint
+        WHERE conrelid = TG_RELID AND draft.attnum = ANY (conkey)
+          AND (confupdtype IN ('c', 'n', 'd') OR confdeltype IN ('n', 'd')));
+      RAISE object_not_in_prerequisite_state USING
+        MESSAGE = pg_catalog.format('fastpath-pair: Fastpath leads the drafts of %s, '
+          'so SQL cannot change the column %I', TG_ARGV[1], draft.attname),
+        HINT = 'Write them to Fastpath, and leave the column out of the UPDATE.',
+        SCHEMA = TG_TABLE_SCHEMA, TABLE = TG_TABLE_NAME, COLUMN = draft.attname;
+    END LOOP;
+    RETURN NULL;
+  END $$;
+END IF; END $do$;)";
+
+// The name of each trigger of that guard, its kind, and its condition on pg_trigger_depth().
+struct DraftTrigger {
+  const char* name;
+  const char* kind;
+  const char* depth;
+};
+constexpr std::array<DraftTrigger, kTriggersOfDraftGuard> kDraftTriggers = {
+    {{"update", "direct", "= 0"}, {"nested", "nested", "> 0"}}};
+
+std::string UnlessPassed(const GuardRule& rule) {
+  if (rule.setting == nullptr) return "true";
+  return absl::Substitute("COALESCE(pg_catalog.current_setting('$0', true), '') NOT IN ($1)",
+                          rule.setting, rule.passes);
+}
+
+// ALWAYS: also with session_replication_role = replica, which tools for bulk loads set.
+std::string SqlOfTrigger(const std::string& name, const char* event, const std::string& table,
+                         const char* each, const std::string& when, const std::string& action) {
+  return absl::Substitute(
+      "CREATE OR REPLACE TRIGGER $0 $1 ON $2 FOR EACH $3 WHEN ($4) EXECUTE FUNCTION $5; ALTER "
+      "TABLE $2 ENABLE ALWAYS TRIGGER $0;",
+      name, event, table, each, when, action);
+}
 
 // Compares the stored bytes, since some types, such as json, have no equality.
 std::string AnyChanges(const std::vector<std::string>& columns) {
@@ -66,6 +116,12 @@ std::string WithPartitions(const Postgres& postgres, const std::string& table) {
 }
 
 }  // namespace
+
+std::string DigestOfColumns(std::vector<std::string> columns) {
+  std::ranges::sort(columns);
+  columns.erase(std::unique(columns.begin(), columns.end()), columns.end());
+  return absl::StrCat(absl::Hex(model::XxHash64(absl::StrJoin(columns, "\n"), 0)));
+}
 
 // A hash, because the names may together be longer than a trigger's name can be.
 std::string Guards::Prefix(Guard guard) const {
@@ -98,27 +154,45 @@ absl::Status Guards::Prepare(const std::string& table) {
   return postgres_.Query(kRefuseFunction, "make the function of the triggers").status();
 }
 
+// AFTER: they see what other triggers have made of the row.
+std::string Guards::SqlToGuardDrafts(const std::string& table,
+                                     const std::vector<std::string>& columns) const {
+  std::string names;
+  for (const std::string& column : columns) absl::StrAppend(&names, ", ", postgres_.Quote(column));
+  std::string sql = kRefuseDraftsFunction;
+  for (const DraftTrigger& trigger : kDraftTriggers) {
+    const std::string when = absl::StrCat(UnlessPassed(RuleOf(Guard::kDrafts)), " AND ",
+                                          UnlessPassed(RuleOf(Guard::kReadOnly)),
+                                          " AND pg_catalog.pg_trigger_depth() ", trigger.depth);
+    const std::string action = absl::Substitute("fastpath_pair.refuse_drafts($0, $1, '$2', '$3'$4)",
+                                                postgres_.Quote(pair_), postgres_.Quote(entity_),
+                                                DigestOfColumns(columns), trigger.kind, names);
+    absl::StrAppend(&sql, "\n",
+                    SqlOfTrigger(Prefix(Guard::kDrafts) + trigger.name, "AFTER UPDATE", table,
+                                 "ROW", when, action));
+  }
+  return sql;
+}
+
+std::string Guards::SqlToUnguardDrafts(const std::string& table) const {
+  return absl::StrJoin(kDraftTriggers, " ", [&](std::string* out, const DraftTrigger& trigger) {
+    absl::StrAppend(out, "DROP TRIGGER IF EXISTS ", Prefix(Guard::kDrafts), trigger.name, " ON ",
+                    table, ";");
+  });
+}
+
 absl::Status Guards::Set(Guard guard, const std::string& table,
                          const std::vector<std::string>& columns) {
-  const GuardRule& rule = RuleOf(guard);
-  const std::string applies =
-      rule.setting == nullptr
-          ? "true"
-          : absl::Substitute("COALESCE(pg_catalog.current_setting('$0', true), '') NOT IN ($1)",
-                             rule.setting, rule.passes);
+  if (guard == Guard::kDrafts) return Alter(table, SqlToGuardDrafts(table, columns));
+  const std::string applies = UnlessPassed(RuleOf(guard));
   std::string sql;
-  // ALWAYS: also with session_replication_role = replica, which tools for bulk loads set.
   const auto add = [&](const char* name, const char* event, const std::string& on, const char* each,
                        const std::string& when) {
-    absl::SubstituteAndAppend(&sql,
-                              "CREATE OR REPLACE TRIGGER $0 $1 ON $2 FOR EACH $3 WHEN ($4) EXECUTE "
-                              "FUNCTION $5; ALTER TABLE $2 ENABLE ALWAYS TRIGGER $0; ",
-                              Prefix(guard) + name, event, on, each, when, Action(guard));
+    sql += SqlOfTrigger(Prefix(guard) + name, event, on, each, when, Action(guard));
   };
   // AFTER: it sees what other triggers have made of the row.
   if (!columns.empty())
     add("update", "AFTER UPDATE", table, "ROW", applies + " AND " + AnyChanges(columns));
-  if (guard == Guard::kDrafts) return Alter(table, sql);
   add("write", columns.empty() ? "BEFORE INSERT OR UPDATE OR DELETE" : "BEFORE INSERT OR DELETE",
       table, "ROW", applies);
   // Partitions inherit only row triggers.

@@ -20,9 +20,13 @@ namespace fastpath::hybrid {
 enum class Guard : uint8_t {
   kReadOnly,  // Refuses all writes but those of a migration. SQLSTATE 25006.
   kPause,     // Refuses all writes. 25006.
-  kDrafts,    // Only write-behind and Publish may change the given columns. 55000.
+  kDrafts,    // Only write-behind, claims, migrations and foreign keys change the columns. 55000.
   kRows,      // Only write-behind may change the given columns, insert or delete. 55000.
 };
+
+inline constexpr int kTriggersOfDraftGuard = 2;
+// The triggers of Guard::kDrafts have it as an argument.
+std::string DigestOfColumns(std::vector<std::string> columns);
 
 class Guards {
  public:
@@ -36,6 +40,11 @@ class Guards {
   absl::Status Set(Guard guard, const std::string& table,
                    const std::vector<std::string>& columns = {});
   absl::Status Remove(Guard guard);  // From all tables that have it.
+
+  // The statements of Guard::kDrafts, for a table's owner. The first needs the pair's schema.
+  std::string SqlToGuardDrafts(const std::string& table,
+                               const std::vector<std::string>& columns) const;
+  std::string SqlToUnguardDrafts(const std::string& table) const;
 
  private:
   std::string Prefix(Guard guard) const;

@@ -22,6 +22,7 @@
 //   PAIR/consent/NAME      state/consents.h
 //   PAIR/clones            setup/clone_guard.h
 //   PAIR/replaced          state/replaced_drafts.h
+//   PAIR/guarded           modes/draft_guards.h
 //   PAIR/modes             state/mode.h
 //   PAIR/compare...        state/compared.h
 //

@@ -24,7 +24,8 @@ class Case(drafts.Case):
         self.start()
 
     def sql(self, text):
-        return super().sql(text.replace("@", self.name))
+        """It may write the columns of drafts."""
+        return super().sql("SET fastpath.migration = on;\n" + text.replace("@", self.name))
 
     def edit_config(self, old, new):
         self.daemon.config.write_text(self.daemon.config.read_text(encoding="utf-8").replace(old, new), encoding="utf-8")

@@ -34,7 +34,7 @@ class Session:
 
     def __init__(self, postgres, database):
         self._connection = psycopg2.connect(host="127.0.0.1", port=postgres.port, user="pair", dbname=database,
-                                            options=f"-c statement_timeout={PATIENCE_S}s")
+                                            options=f"-c statement_timeout={PATIENCE_S}s -c fastpath.migration=on")
         self._connection.autocommit = True
         self._cursor = self._connection.cursor()
         self.version = self._connection.server_version // 10000

@@ -184,7 +184,9 @@ TEST_F(ReusedKeys, AReadEndsAlthoughSqlChangesTheRowDuringEachTry) {
   const Key key = WrittenBehind(10);
   Process app("owned", OrdinaryRole(), KeysReused(true));
   const std::function<void()> change = [&] {
-    admin_.Sql("UPDATE owned SET draft = 'by SQL' WHERE id = 10");
+    admin_.Sql(
+        "UPDATE owned SET draft = 'by SQL' FROM set_config('fastpath.migration', 'on', true) "
+        "WHERE id = 10");
     app.After("fastpath get", change);
   };
   change();

@@ -369,7 +369,9 @@ TEST(Writes, PublishEndsAlthoughSqlChangesTheRowDuringEachTry) {
   Must(app->Save(key, DraftOf("own"), 1));
   app.AwaitNothingOwed(key);
   const std::function<void()> change = [&] {
-    app.Sql("UPDATE stayed SET draft = 'by SQL' WHERE id = 4");
+    app.Sql(
+        "UPDATE stayed SET draft = 'by SQL' FROM set_config('fastpath.migration', 'on', true) "
+        "WHERE id = 4");
     app.After("fastpath get_owed", change);
   };
   change();
