@@ -1,0 +1,295 @@
+"""Drafts under the safe settings: no secret in a reason, no draft in another row, none lost to a dump or to SQL."""
+
+import json
+import subprocess
+
+import both_stores
+import drafts
+import pair
+import seeded
+
+SAFE = seeded.SEEDS + "delete_ends_drafts = true\nprotect = true\nfresh = true\nleave_secrets = true\n"
+SECRET = "s3cr3t"
+REFUSED = "55000"
+
+
+class Case(seeded.Case):
+    def save(self, key, **values):
+        self.table.update_item(Key={"id": key}, AttributeUpdates={name: {"Value": value} for name, value in values.items()})
+
+    def listed(self, *options):
+        rows = map(json.loads, self.daemon.run("owed", "--json", *options).stdout.splitlines())
+        return {int(row["key"]["id"]["N"]): row for row in rows if "key" in row}
+
+    def kept(self, option):
+        return {key: row["values"].get("note", {}).get("S") for key, row in self.listed(option).items()}
+
+    def notes(self):
+        self.wait()
+        return {int(item["id"]): item.get("note") for item in self.table.scan(ConsistentRead=True)["Items"]}
+
+    def columns(self):
+        self.wait()
+        self.drain()
+        return self.sql("SELECT coalesce(note, '-') FROM @ ORDER BY id").split()
+
+
+class Reasons(Case):
+    def assert_no_secret(self):
+        places = {"log": self.daemon.log.read_text(encoding="utf-8"), "state": str(self.world.fastpath.items("fastpath_pair")),
+                  **{command: self.daemon.run(command, "--json").stdout for command in ("owed", "status", "set-aside")}}
+        self.assertEqual([place for place, text in places.items() if SECRET in text], [])
+
+    def test_a_refused_draft_tells_no_value_of_its_row(self):
+        self.make("refused", SAFE, rows=6)
+        self.sql(f"""ALTER TABLE @ ADD password_hash text DEFAULT '{SECRET}', ADD CONSTRAINT positive CHECK (views > 0),
+              ALTER views SET NOT NULL, ADD UNIQUE (password_hash, note);
+            CREATE FUNCTION inspect() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+              RAISE INFO 'sees %', NEW;
+              IF NEW.note = 'raise' THEN RAISE 'refuses %', NEW USING ERRCODE = '55000', HINT = NEW::text; END IF;
+              IF NEW.note = 'cast' THEN PERFORM NEW.password_hash::int; END IF;
+              IF NEW.note = 'name' THEN EXECUTE 'SELECT ' || NEW.password_hash; END IF;
+              RETURN NEW; END $$;
+            UPDATE @ SET note = 'taken' WHERE id = 1; CREATE TRIGGER inspect BEFORE UPDATE ON @ FOR EACH ROW EXECUTE FUNCTION inspect()""")
+        self.start()
+        self.save(1, views=-1)
+        for key, note in enumerate(("taken", "raise", "cast", "name"), 2):
+            self.save(key, note=note)
+        self.update(6, "REMOVE #v")
+        reasons = {key: row["refusal"] for key, row in self.listed("--wait").items()}
+        self.assert_no_secret()
+        self.assertEqual({key: reason.removeprefix("PostgreSQL refuses it with SQLSTATE ") for key, reason in reasons.items()}, {
+            1: '23514 (check violation), constraint "positive"',
+            2: '23505 (unique violation), constraint "refused_password_hash_note_key"',
+            3: "55000 (raised by a trigger or function)", 4: "22P02 (invalid input syntax)", 5: "42703",
+            6: '23502 (not-null violation), column "views"'})
+
+    def test_a_failing_query_tells_no_value_and_old_reasons_are_rewritten(self):
+        self.make("queried", 'query = "SELECT id, title::int AS number FROM public.queried"\n', rows=1)
+        self.edit_config('from = "queried"\n', "")
+        self.sql(f"UPDATE @ SET title = '{SECRET}'")
+        self.start()
+        self.assert_no_secret()
+        self.assertIn("22P02", self.daemon.run("set-aside").stdout)
+        self.daemon.end()
+        both_stores.dynamodb(self.world.fastpath).Table("fastpath_pair").update_item(
+            Key={"key": "queried/aside/queried/id=1"}, ConditionExpression="attribute_exists(reason)", UpdateExpression="SET reason = :old",
+            ExpressionAttributeValues={":old": f'cannot run it (PostgreSQL at there): invalid input syntax for type integer: "{SECRET}"'})
+        self.start()
+        self.assert_no_secret()
+
+
+class LateSaves(Case):
+    def test_a_save_after_a_delete_is_held_and_one_before_the_first_insert_arrives(self):
+        self.begin("late", SAFE, rows=4)
+        self.sql("DELETE FROM @ WHERE id < 4")
+        self.wait()
+        self.save(1, note="set aside")
+        self.save(5, note="early")
+        self.assertEqual(sorted(self.listed("--wait")), [1, 5])
+        self.daemon.do("backfill", self.name)  # Its sweep makes Fastpath forget the deletions.
+        pair.eventually("the copy ends", lambda: self.daemon.count("mapping_live") == 2)
+        self.daemon.end()
+        self.save(2, note="unseen")
+        self.sql("INSERT INTO @ (id, note) SELECT n, 'new' FROM unnest('{1, 2, 3, 5}'::int[]) n")
+        self.daemon.run("owed", "--write")
+        self.start()
+        self.assertEqual(self.columns(), ["new", "new", "new", "-", "early"])
+        self.assertEqual(self.notes(), {1: "new", 2: "new", 3: "new", 4: None, 5: "early"})
+        self.assertEqual(self.kept("--held"), {1: "set aside", 2: "unseen"})
+        for key in (1, 2, 3):
+            self.save(key, note="own")
+        self.assertEqual(self.columns(), ["own", "own", "own", "-", "early"])
+
+    def test_other_ways_to_lose_a_row_and_to_get_the_next(self):
+        self.begin("ways", SAFE, rows=3)
+        self.sql("UPDATE @ SET id = 9 WHERE id = 1")
+        self.wait()
+        self.save(1, note="moved")
+        self.sql("UPDATE @ SET id = 1 WHERE id = 9")
+        self.assertEqual(self.columns(), ["-", "-", "-"])
+        self.sql("TRUNCATE @")
+        self.wait()
+        self.save(2, note="truncated")
+        self.sql("INSERT INTO @ (id, note) VALUES (2, 'new')")
+        self.assertEqual(self.columns(), ["new"])
+        self.daemon.end()
+        self.daemon.do("drop", "--slot-only")
+        self.save(3, note="blind")
+        self.sql("INSERT INTO @ (id, note) VALUES (3, 'new')")
+        self.start()
+        self.assertEqual(self.columns(), ["new", "new"])
+        self.assertEqual(self.kept("--held"), {1: "moved", 2: "truncated", 3: "blind"})
+
+
+class Dumps(Case):
+    """Each test has a database of its own."""
+
+    def sql(self, text):
+        return super().sql(f"\\connect @\n{text}")
+
+    def tool(self, program, *arguments):
+        subprocess.run([pair.PG_BIN / program, "-h", "127.0.0.1", "-p", str(self.world.postgres.port), "-U", "pair", *arguments],
+                       check=True, stdout=subprocess.DEVNULL)
+
+    def dump_and_save(self, name, *options):
+        self.tool("createdb", name)
+        self.make(name, SAFE, rows=2)
+        self.edit_config("dbname=postgres", f"dbname={name}")
+        self.sql("UPDATE @ SET note = 'seed'")
+        self.start()
+        pair.eventually("the pair has all its tables", lambda: self.sql("SELECT to_regclass('fastpath_pair.ended')"))
+        self.dump = self.world.folder / f"{name}.dump"
+        self.tool("pg_dump", "-Fc", "-f", self.dump, *options, name)
+        self.sql("UPDATE @ SET title = 'second' WHERE id = 2; INSERT INTO @ (id) VALUES (3), (4)")
+        self.wait()
+        for key in range(1, 5):
+            self.save(key, note=f"today {key}")
+        self.drain()
+
+    def recreate_database(self):
+        self.daemon.end()
+        pair.eventually("the slot is free", lambda: self.sql("SELECT active FROM pg_replication_slots") == "f")
+        self.tool("dropdb", "--force", self.name)
+        self.tool("createdb", self.name)
+
+    def assert_autosaves_stay(self):
+        """The next customer gets an id that the dump does not have."""
+        self.sql("INSERT INTO @ (id, note) VALUES (3, 'next')")
+        self.start()
+        self.assertEqual(self.notes(), {1: "today 1", 2: "today 2", 3: "next"})
+        self.assertEqual(self.kept("--ended"), {3: "today 3", 4: "today 4"})
+
+    def test_restoring_over_the_database(self):
+        self.dump_and_save("cleaned")
+        self.daemon.end()
+        self.tool("pg_restore", "--clean", "--if-exists", "-d", self.name, self.dump)
+        self.assert_autosaves_stay()
+
+    def test_restoring_into_a_new_database_in_one_transaction(self):
+        self.dump_and_save("dropped")
+        self.recreate_database()
+        self.tool("pg_restore", "--single-transaction", "-d", self.name, self.dump)
+        self.assert_autosaves_stay()
+
+    def test_restoring_one_table_beside_the_daemon(self):
+        self.dump_and_save("alone", "--table", "alone")
+        self.tool("pg_restore", "--clean", "--no-owner", "--section", "pre-data", "--section", "data", "-d", self.name, self.dump)
+        pair.eventually("the mapping stops", lambda: self.daemon.said("mapping_stopped"))
+        self.sql("ALTER TABLE @ ADD PRIMARY KEY (id)")
+        self.assertEqual(self.notes(), {1: "today 1", 2: "today 2"})
+
+    def test_a_table_with_other_rows_is_no_restore(self):
+        self.dump_and_save("reset")
+        table = "CREATE TABLE {0} (id int {1}, title text, views numeric, note text); INSERT INTO {0} (id, note) VALUES (1, 'other');"
+        for sql in ("DROP TABLE @;" + table.format("@", "PRIMARY KEY"),
+                    "BEGIN; DROP TABLE @;" + table.format("@", "PRIMARY KEY") + "COMMIT",
+                    table.format("next", "") + "ALTER TABLE next ADD PRIMARY KEY (id); DROP TABLE @; ALTER TABLE next RENAME TO @"):
+            self.save(1, note="private")
+            self.drain()
+            self.daemon.end()
+            self.sql(sql)
+            self.start()
+            self.assertEqual(self.notes(), {1: "other"}, sql)
+
+
+class EndedDrafts(Case):
+    def write(self, *keys):
+        ended = self.listed("--ended")
+        return self.daemon.run("owed", "--ended", "--write", "--id", ",".join(str(ended[key]["id"]) for key in keys))
+
+    def test_only_chosen_drafts_are_saved_again_and_never_over_a_newer_save(self):
+        self.begin("again", SAFE, rows=5)
+        self.daemon.end()
+        for key in range(1, 6):
+            self.save(key, note="ended")
+        self.sql("DELETE FROM @")
+        self.start()
+        self.sql("INSERT INTO @ (id, note) SELECT n, 'new' FROM generate_series(1, 4) n")
+        self.wait()
+        self.save(1, note="written")
+        self.drain()
+        self.daemon.end()
+        self.save(2, note="pending")
+        self.assertEqual(self.daemon.run("owed", "--ended", "--write").returncode, 2)
+        done = self.write(1, 2, 3, 5)
+        self.assertEqual((done.returncode, done.stdout.count('"ended"'), done.stderr.count("newer save"), done.stderr.count("no row")),
+                         (1, 4, 2, 1), done.stderr)
+        self.start()
+        self.assertEqual(self.columns(), ["written", "pending", "ended", "new"])
+        self.assertEqual(self.write(4).returncode, 0)
+        self.daemon.do("owed", "--ended", "--discard", self.name, "--id", str(self.listed("--ended")[5]["id"]))
+        self.assertEqual(sorted(self.listed("--ended")), [1, 2, 3, 4])
+
+
+class Guard(Case):
+    def refusal(self, sql):
+        psql = both_stores.Psql(self.world.postgres)
+        self.addCleanup(psql.close)
+        return psql.refusal(sql.replace("@", self.name))
+
+    def triggers(self):
+        return int(self.sql("SELECT count(*) FROM pg_trigger WHERE tgrelid = '@'::regclass AND tgname LIKE 'fastpath%'"))
+
+    def test_sql_cannot_change_the_column_of_a_draft(self):
+        self.make("guarded", SAFE)
+        self.sql("""CREATE TABLE counts (n numeric PRIMARY KEY); INSERT INTO counts VALUES (5000);
+            ALTER TABLE @ ADD FOREIGN KEY (views) REFERENCES counts ON UPDATE CASCADE ON DELETE SET NULL;
+            CREATE FUNCTION spread() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN UPDATE @ SET note = 'x'; RETURN NULL; END $$;
+            CREATE TRIGGER spread AFTER INSERT ON counts EXECUTE FUNCTION spread()""")
+        self.start()
+        for sql in ("UPDATE @ SET note = 'by hand'", "UPDATE @ SET views = NULL", "INSERT INTO counts VALUES (1)",
+                    "INSERT INTO @ (id) VALUES (1) ON CONFLICT (id) DO UPDATE SET note = 'upsert'"):
+            self.assertEqual(self.refusal(sql), REFUSED, sql)
+        self.save(1, note="saved")
+        self.assertEqual(self.columns(), ["saved", "-", "-"])
+        for sql in ("UPDATE @ SET title = 'whole row', note = note, views = views", "UPDATE counts SET n = 6", "DELETE FROM counts",
+                    "SELECT fastpath_pair.claim('@', '{2}', 1) \\; UPDATE @ SET note = 'claimed' WHERE id = 2",
+                    "SET fastpath.migration = on \\; UPDATE @ SET note = 'migrated' WHERE id = 3"):
+            self.assertIsNone(self.refusal(sql), sql)
+        self.daemon.end()
+        self.sql("""UPDATE @ SET title = 'a'; ALTER TABLE @ ALTER note TYPE json USING to_json(note); UPDATE @ SET title = 'b';
+                    ALTER TABLE @ DROP views; UPDATE @ SET title = 'c'""")
+        self.assertEqual(self.refusal("UPDATE @ SET note = '1'"), REFUSED)
+
+    def test_the_guard_follows_the_file(self):
+        self.begin("followed", SAFE)
+        self.edit_config(', note = "note" }', " }\nleave = ['note']")
+        pair.eventually("SQL has the column back", lambda: self.refusal("UPDATE @ SET note = md5(random()::text)") is None)
+        self.assertEqual(self.refusal("UPDATE @ SET views = 1"), REFUSED)
+        self.daemon.end()
+        self.daemon.do("drop")
+        self.assertEqual(self.triggers(), 0)
+        self.start()
+        self.assertEqual(self.refusal("UPDATE @ SET views = 1"), REFUSED)
+        self.edit_config('write_behind = { views = "views" }\nleave = [\'note\']\nwrite_every_ms = 20', "leave = ['note', 'views']")
+        pair.eventually("the triggers are gone", lambda: self.triggers() == 0)
+
+    def test_a_mapping_of_an_earlier_release_gets_the_sql_from_check(self):
+        self.begin("running", SAFE)
+        self.daemon.end()
+        self.sql("DROP FUNCTION IF EXISTS fastpath_pair.refuse_drafts CASCADE")
+        self.world.fastpath.do("item", "delete", "fastpath_pair", "--key", '"running/guarded"')
+        self.start()
+        self.assertEqual(self.triggers(), 0)
+        self.daemon.do("check")
+        self.sql(self.daemon.run("check", "--script").stdout)
+        self.assertEqual(self.refusal("UPDATE @ SET note = 'by hand'"), REFUSED)
+        self.assertNotIn("TRIGGER", self.daemon.run("check").stdout)
+
+    def test_a_role_that_does_not_own_the_table_gets_the_sql_from_check(self):
+        self.make("foreigner", SAFE)
+        self.sql("DROP SCHEMA IF EXISTS fastpath_pair CASCADE; CREATE ROLE modest LOGIN REPLICATION")
+        self.edit_config("user=pair", "user=modest")
+        self.sql(self.daemon.run("check", "--script").stdout)
+        self.start()
+        self.assertEqual(self.refusal("UPDATE @ SET note = 'by hand'"), REFUSED)
+        self.save(1, note="saved")
+        self.assertEqual(self.columns(), ["saved", "-", "-"])
+        self.daemon.end()
+        self.sql(self.daemon.run("drop").stdout.split("until pair runs: ")[1].splitlines()[0])
+        self.assertEqual(self.triggers(), 0)
+
+
+if __name__ == "__main__":
+    drafts.main()
