@@ -137,7 +137,7 @@ class Views(stores.Case):
         self.await_state("indexed", "failed")
         eventually("the other table goes on", lambda: len(self.rows("spared")) == 2)
         self.assertNotIn("secret", str(self.refusal("TABLE fastpath_sql.indexed")) + str(self.sql("TABLE fastpath_sql.status")))
-        self.assertTrue(daemon.said("a secret"))
+        self.assertEqual((daemon.said("a secret"), daemon.said("by_n")), (False, True))
         self.assertEqual(daemon.run("status").returncode, 1)
         eventually("it is unhealthy", lambda: self.page(daemon, "/healthz")[0] == 503)
         self.assertEqual(self.page(daemon, "/livez")[0], 200)
