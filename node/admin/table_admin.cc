@@ -45,6 +45,12 @@ bool ReplacesStream(const Replica& meta, const api::UpdateTableRequest& update) 
   });
 }
 
+bool HasTtl(const Replica& meta, const std::string& name) {
+  return std::ranges::any_of(meta.machine()->map().tables(), [&](const api::Table& table) {
+    return table.name() == name && !table.ttl_attribute().empty();
+  });
+}
+
 const api::Table* FindInMap(const api::Map& map, uint64_t space) {
   for (const api::Table& table : map.tables()) {
     if (table.space() == space) return &table;
@@ -100,7 +106,9 @@ void TableAdmin::CreateOrDelete(const api::Request& request, const api::AuditEnt
   };
   const bool newly_fresh = !asked.fresh_pair().empty() &&
                            std::ranges::none_of(meta->machine()->map().tables(), is_fresh_already);
-  if (newly_fresh && RefusedUnlessAllKnow(kFreshReads, done)) return;
+  if (newly_fresh &&
+      RefusedUnlessAllKnow(asked.ttl_attribute().empty() ? kFreshReads : kFreshTtl, done))
+    return;
   if (asked.ttl_grace_s() != 0 && RefusedUnlessAllKnow(kTtlGrace, done)) return;
   AddAudit(*meta, audit, command);
   meta->Propose(
@@ -197,7 +205,9 @@ void TableAdmin::UpdateTable(const api::Request& request, const api::AuditEntry&
       return Refuse(done, refusal->code, refusal->message);
     }
   }
-  if (!update.fresh_pair().empty() && RefusedUnlessAllKnow(kFreshReads, done)) return;
+  if (!update.fresh_pair().empty() &&
+      RefusedUnlessAllKnow(HasTtl(*meta, update.name()) ? kFreshTtl : kFreshReads, done))
+    return;
   if (update.sql_copy() && RefusedUnlessAllKnow(kSqlCopy, done)) return;
   if (update.ttl().grace_s() != 0 && RefusedUnlessAllKnow(kTtlGrace, done)) return;
   // Until all nodes are upgraded, a new stream deletes the closed one.

@@ -11,7 +11,7 @@
 namespace fastpath::partition {
 
 // The highest command version this binary can apply and propose.
-inline constexpr uint32_t kCommandVersion = 28;
+inline constexpr uint32_t kCommandVersion = 29;
 // Has writes, tables and members.
 inline constexpr uint32_t kFirstVersion = 1;
 // Adds Purge.
@@ -129,6 +129,8 @@ inline constexpr uint32_t kKeyShareVersion = 27;
 inline constexpr uint32_t kSqlCopyVersion = 28;
 // A write can require the version of its item: adds Condition.item_version.
 inline constexpr uint32_t kItemVersionVersion = 28;
+// A table with a TTL attribute can have fresh reads.
+inline constexpr uint32_t kFreshTtlVersion = 29;
 
 // Whether the change is about an index.
 bool ChangesIndexes(const api::UpdateTableRequest& change);

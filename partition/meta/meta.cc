@@ -13,6 +13,7 @@
 #include "partition/model/global_table.h"
 #include "partition/model/history.h"
 #include "partition/model/hot_keys.h"
+#include "partition/model/invalid.h"
 #include "partition/model/key.h"
 #include "partition/model/project.h"
 #include "partition/model/ttl_setting.h"
@@ -112,6 +113,7 @@ Meta::Meta(const api::Map& map) : map_(map) {
 bool Meta::Apply(const command::Command& command, raft::Index index, storage::WriteBatch& batch,
                  command::Outcome& outcome) {
   bool changed = false;
+  version_ = command.version();
   const size_t rows_before = batch.items().size();
   switch (command.op_case()) {
     case command::Command::kCreateTable: {
@@ -124,7 +126,7 @@ bool Meta::Apply(const command::Command& command, raft::Index index, storage::Wr
       changed = ApplyUpdateTable(command, batch, outcome);
       break;
     case command::Command::kDeleteTable:
-      changed = DeleteTable(command.delete_table().name(), command.version(), batch, outcome);
+      changed = DeleteTable(command.delete_table().name(), batch, outcome);
       break;
     case command::Command::kTableSettled:
       changed = TableSettled(command.table_settled(), batch);
@@ -217,6 +219,7 @@ api::Node* Meta::FindNode(raft::NodeId id) {
 bool Meta::CreateTable(const api::Table& asked, Stamp stamp, storage::WriteBatch& batch,
                        command::Outcome& outcome) {
   absl::Status valid = model::ValidateTable(asked);
+  valid.Update(CheckFreshWithTtl(asked, /*sets_ttl=*/false));
   if (valid.ok()) {
     valid = model::ValidateTags(asked.tags());
   }
@@ -333,6 +336,7 @@ bool Meta::ChangeTtl(const api::UpdateTableRequest::Ttl& ttl, api::Table& table,
   }
   now.clear_only_indexes_change();
   absl::Status valid = model::ValidateTable(now);
+  valid.Update(CheckFreshWithTtl(now, /*sets_ttl=*/true));
   valid.Update(model::ValidateCounters(now));
   if (!valid.ok()) {
     Refuse(outcome, api::INVALID, ToStd(valid.message()));
@@ -340,6 +344,16 @@ bool Meta::ChangeTtl(const api::UpdateTableRequest::Ttl& ttl, api::Table& table,
   }
   Revise(std::move(now), table, batch);
   return true;
+}
+
+// A fresh read takes an expired item for a deleted row. Only the table's pair may decide that.
+absl::Status Meta::CheckFreshWithTtl(const api::Table& table, bool sets_ttl) const {
+  if (table.fresh_pair().empty() || table.ttl_attribute().empty()) return absl::OkStatus();
+  if (version_ < kFreshTtlVersion) {
+    return model::InvalidParameter("a table cannot have both fresh reads and a TTL attribute");
+  }
+  return sets_ttl ? model::InvalidParameter("a table with fresh reads takes no new TTL attribute")
+                  : absl::OkStatus();
 }
 
 void Meta::Revise(api::Table now, api::Table& table, storage::WriteBatch& batch) {
@@ -442,7 +456,7 @@ const api::TagList& Meta::tags(storage::SpaceId space) const {
   return found == tags_.end() ? *kNone : *found->second;
 }
 
-bool Meta::DeleteTable(const std::string& name, uint32_t version, storage::WriteBatch& batch,
+bool Meta::DeleteTable(const std::string& name, storage::WriteBatch& batch,
                        command::Outcome& outcome) {
   api::Table* table = FindTable(name);
   if (table == nullptr) {
@@ -452,7 +466,7 @@ bool Meta::DeleteTable(const std::string& name, uint32_t version, storage::Write
   if (table->state() != api::DELETING && RefusedAsHeld(placement_, name, outcome)) return false;
   const bool updating = table->state() == api::UPDATING;
   const bool busy =
-      table->state() == api::CREATING || (updating && version < kDeletionWhileUpdatingVersion);
+      table->state() == api::CREATING || (updating && version_ < kDeletionWhileUpdatingVersion);
   const bool changes = (table->state() == api::ACTIVE || updating) &&
                        !table->deletion_protection() && !table->has_regions();
   if (busy) {

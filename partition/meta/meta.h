@@ -114,6 +114,7 @@ class Meta {
                  storage::WriteBatch& batch, command::Outcome& outcome);
   bool ChangeProjection(const api::UpdateTableRequest::Projection& projection, api::Table& table,
                         storage::WriteBatch& batch, command::Outcome& outcome);
+  absl::Status CheckFreshWithTtl(const api::Table& table, bool sets_ttl) const;
   // Starts a new revision, which every group must learn.
   void Revise(api::Table now, api::Table& table, storage::WriteBatch& batch);
   bool ChangeThroughput(const api::Throughput& throughput, Stamp stamp, api::Table& table,
@@ -125,9 +126,7 @@ class Meta {
                         command::Outcome& outcome);
   void ChangeTags(const api::UpdateTableRequest& change, const api::Table& table,
                   storage::WriteBatch& batch, command::Outcome& outcome);
-  // `version`: the command version.
-  bool DeleteTable(const std::string& name, uint32_t version, storage::WriteBatch& batch,
-                   command::Outcome& outcome);
+  bool DeleteTable(const std::string& name, storage::WriteBatch& batch, command::Outcome& outcome);
   bool TableSettled(const command::TableSettled& settled, storage::WriteBatch& batch);
   bool RegisterNode(const api::Node& node, storage::WriteBatch& batch, command::Outcome& outcome);
   bool IssueReplica(const command::IssueReplica& ask, storage::WriteBatch& batch,
@@ -224,6 +223,7 @@ class Meta {
   absl::Status RestoreTags(std::string_view suffix, std::string_view value);
   absl::Status RestoreIssued(std::string_view suffix, std::string_view value);
 
+  uint32_t version_ = 0;  // The version of the command that is being applied.
   api::Map map_;
   raft::NodeId next_node_ = 1;
   raft::ReplicaId next_replica_ = 1;

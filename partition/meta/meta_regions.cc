@@ -91,7 +91,7 @@ bool Meta::DeleteCopy(const api::UpdateTableRequest& change, storage::WriteBatch
   table->clear_regions();
   table->set_revision(known.revision() + 1);
   if (table->recovery_days() == 0) table->clear_journal();
-  if (DeleteTable(change.name(), kCopyStatesVersion, batch, outcome)) return true;
+  if (DeleteTable(change.name(), batch, outcome)) return true;
   *outcome.mutable_table() = *table = known;
   return false;
 }

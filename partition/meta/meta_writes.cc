@@ -140,6 +140,7 @@ bool Meta::ChangeWrites(const api::UpdateTableRequest& change, Stamp stamp, api:
     now.set_read_only(change.read_only());
   }
   valid.Update(model::ValidateTable(now));
+  valid.Update(CheckFreshWithTtl(now, /*sets_ttl=*/false));
   valid.Update(model::ValidateProtected(now));
   if (now.has_regions()) valid.Update(model::CheckMayBeGlobal(now));
   valid.Update(HasSpacesFor(now));

@@ -135,9 +135,6 @@ absl::Status ValidateTable(const api::Table& table) {
     return InvalidParameter("a grace needs a TTL attribute");
   }
   if (table.ttl_attribute().empty()) return absl::OkStatus();
-  if (!table.fresh_pair().empty()) {
-    return InvalidParameter("a table cannot have both fresh reads and a TTL attribute");
-  }
   return CheckDeclaredName("the TTL attribute's name", table.ttl_attribute());
 }
 

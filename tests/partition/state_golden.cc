@@ -1196,6 +1196,24 @@ void MetaSqlCopyStory(Log& log) {
   }
 }
 
+// A table with a TTL can become fresh, but a fresh one gets no TTL.
+void MetaFreshTtlStory(Log& log) {
+  log.version = kFreshTtlVersion;
+  for (const char* text : {
+           "create_table { table { name: 'items' partition_key { name: 'p' type: S } "
+           "ttl_attribute: 'e' fresh_pair: 'shop' } }",
+           "table_settled { space: 1 state: ACTIVE }",
+           "update_table { change { name: 'items' ttl { attribute: 'other' } } }",
+           "update_table { change { name: 'items' fresh_pair: '' } }",
+           "table_settled { space: 1 state: ACTIVE revision: 1 }",
+           "update_table { change { name: 'items' fresh_pair: 'shop' } }",
+           "table_settled { space: 1 state: ACTIVE revision: 2 }",
+           "update_table { change { name: 'items' ttl { } } }",
+       }) {
+    log.Append(CommandOfText(text));
+  }
+}
+
 void MetaMigrationStory(Log& log) {
   for (const char* text : {
            "create_table { table { name: 'old' partition_key { name: 'p' type: S } indexes { name: "
@@ -1500,6 +1518,7 @@ const std::vector<Story>& Stories() {
                              {"v26_grace_meta", MetaGraceStory},
                              {"v27_key_share", KeyShareStory},
                              {"v28_sql_copy_meta", MetaSqlCopyStory},
+                             {"v29_fresh_ttl_meta", MetaFreshTtlStory},
                              {"v28_item_version", ItemVersionStory},
                              {"v18_journal", JournalStory},
                              {"v23_commits", CommitStory},
