@@ -147,13 +147,13 @@ give_pair_tls() {
     sed -i "s|^\\[fastpath]$|&\\ntls_ca_file = \"$(toml_for_sed "$1")/tls/ca.crt\"|" "$1/pair.toml"
 }
 
-# fresh_tables DATA: prints the tables whose mappings have `fresh = true`, if the file is laid out like the template.
+# fresh_tables DATA: prints the tables whose mappings are fresh, if the file is laid out like the template.
 fresh_tables() {
-  awk -F '"' 'function end() { if (fresh) print (into == "" ? name : into); fresh = 0; into = "" }
-    /^\[\[mapping]]/ { end() }
+  awk -F '"' 'function end() { if (fresh) print (into == "" ? name : into); into = "" }
+    /^\[\[mapping]]/ { end(); fresh = 1 }
     /^name *=/ { name = $2 }
     /^into *=/ { into = $2 }
-    /^fresh *= *true/ { fresh = 1 }
+    /^(fresh|protect) *= *false/ || /^shared_table *= *true/ { fresh = 0 }
     END { end() }' "$1/pair.toml"
 }
 
@@ -165,12 +165,6 @@ pair_serves() {
     said=$("$2/fastpath" --endpoints "$(endpoints)" item scan "$table" --fresh --limit 1 --count 2>&1) || true
     [[ $said != *'is not fresh'* || $said == *'(set_aside)'* ]] || return 1
   done
-}
-
-# say_unless_fresh DATA: a mapping file from an earlier version is kept, since `protect` could refuse its programs' writes.
-say_unless_fresh() {
-  [[ -n $(fresh_tables "$1") ]] ||
-    say "Consistent reads can miss recent commits, until the mappings in $1/pair.toml have protect = true and fresh = true."
 }
 
 # say_read_of_lamp DATA BIN COMMAND: prints the lines that show the sample's last commit. COMMAND runs `fastpath`.

@@ -9,7 +9,7 @@ offered_reads=2000 # A second. This is more than the daemon's limit of rounds.
 add_fresh_mappings() {
   printf '%s = true\n' protect fresh >>"$data/pair.toml"
   add_mapping notes 'fresh = true'
-  add_mapping plain_notes
+  add_mapping plain_notes 'fresh = false'
 }
 
 # The daemon reads the catalogue for each /wait, until such looks have taken it a second. So the first second

@@ -32,6 +32,8 @@ name = "notes"
 from = "public.notes"
 key = {{ id = "{{id}}" }}
 write_behind = {{ saves = "saves" }}
+protect = false
+seed_drafts = false
 """
 TABLES = """
 CREATE TABLE customers (id integer PRIMARY KEY, n integer NOT NULL, name text);

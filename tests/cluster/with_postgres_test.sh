@@ -56,20 +56,18 @@ up >/dev/null
 shown=$(bash -euo pipefail "$work/lines")
 [[ $shown == *'"stock": 6'* ]] || fail "the update after a restart is not served: $shown"
 
-step "an earlier version's mapping file stays, and the printed lines wait for the pair"
+step "an edited mapping file stays, and the printed lines wait for the pair"
 down >/dev/null
-sed -i -E '/^(protect|fresh) = /d' "$data/pair.toml"
+sed -i 's/^key = .*/&\nfresh = false/' "$data/pair.toml"
 cp "$data/pair.toml" "$work/earlier.toml"
 up >"$work/up.out"
 cmp "$data/pair.toml" "$work/earlier.toml" || fail 'the mapping file was changed'
-grep -q 'can miss recent commits' "$work/up.out" || fail "no hint at fresh reads: $(<"$work/up.out")"
 shown=$(bash -euo pipefail <(printed_lines))
 [[ $shown == *'"stock": 5'* ]] || fail "the update is not served without fresh reads: $shown"
 
-step 'the hint works while the pair runs'
-sed -i 's/^key = .*/&\nprotect = true\nfresh = true/' "$data/pair.toml"
+step 'reads become fresh while the pair runs'
+sed -i 's/^fresh = false/fresh = true/' "$data/pair.toml"
 up >"$work/up.out"
-! grep -q 'can miss recent commits' "$work/up.out" || fail 'the hint stays'
 shown=$(bash -euo pipefail "$work/lines")
 [[ $shown == *'"stock": 4'* ]] || fail "the update is not served after the change: $shown"
 

@@ -26,6 +26,7 @@ name = "orders"
 from = "public.orders"
 key = {{ id = "{{id}}" }}
 protect = true
+fresh = false
 [[mapping]]
 name = "pages"
 query = "SELECT h.id, p.step FROM heads h JOIN pages p ON p.id = h.id"
@@ -37,6 +38,10 @@ name = "notes"
 from = "public.notes"
 key = {{ id = "{{id}}" }}
 write_behind = {{ step = "step" }}
+protect = true
+fresh = true
+seed_drafts = true
+delete_ends_drafts = true
 """
 
 

@@ -3,6 +3,7 @@
 import contextlib
 import importlib
 import os
+import re
 import string
 import subprocess
 import sys
@@ -40,7 +41,17 @@ class Daemon:
             key_file=below / "pair.key" if key else "", listen=f"127.0.0.1:{self.port}")
         self.config.write_text(text, encoding="utf-8")
 
+    def take_upgrade_step(self):
+        """Turns off each setting that `check` asks for, as UPGRADING.md says."""
+        text = self.config.read_text(encoding="utf-8")
+        for names, lines in re.findall(r"mappings? ((?:\w+, )*\w+) .*:\n((?: +\w+ = \w+  #.*\n)+)", self.run("check").stdout):
+            added = "".join(f"{line.split()[0]} = false\n" for line in lines.splitlines())
+            for name in names.split(", "):
+                text = text.replace(f'name = "{name}"\n', f'name = "{name}"\n{added}', 1)
+        self.config.write_text(text, encoding="utf-8")
+
     def __enter__(self):
+        self.take_upgrade_step()
         with open(self.log, "ab") as log:
             self.process = subprocess.Popen(["setpriv", "--pdeathsig=KILL", self.program, "run", "--config", self.config],
                                             env=self.environment, stdout=log, stderr=log, stdin=subprocess.DEVNULL)

@@ -33,6 +33,7 @@ name = "notes"
 from = "public.notes"
 key = {{ id = "{{id}}" }}
 attributes = {{ words{number} = "words" }}
+protect = false
 """
 
 

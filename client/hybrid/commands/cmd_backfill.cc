@@ -147,7 +147,7 @@ Exit RunBackfill(const BackfillCommand& command) {
   absl::StatusOr<client::Client> client = client::Client::Connect(config->fastpath);
   if (!client.ok()) return Refused(client.status());
   // A copy may be asked for while PostgreSQL is down.
-  absl::Status status = CheckOwnDatabase(*client, *config, command.config);
+  absl::Status status = CheckMayApply(*client, *config, command.config);
   if (!absl::IsFailedPrecondition(status)) status = Request(*client, *config, command);
   if (!status.ok()) return Refused(status);
   return command.no_wait ? kOk : Verify(*client, *config, command.mapping);

@@ -4,12 +4,15 @@
 #include <optional>
 #include <string>
 
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "client/hybrid/commands/commands.h"
 #include "client/hybrid/commands/server_option.h"
 #include "client/hybrid/modes/draft_guards.h"
 #include "client/hybrid/postgres/print.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/projector/targets.h"
+#include "client/hybrid/rows/choices.h"
 #include "client/hybrid/setup/admission.h"
 #include "client/hybrid/setup/check.h"
 #include "client/hybrid/setup/check_claims.h"
@@ -93,25 +96,55 @@ absl::Status CompareWithItems(Postgres& postgres, client::Client& client, const 
   return absl::OkStatus();
 }
 
+// Fastpath need not run before the pair does.
+absl::Status ReportChoices(Postgres& postgres, client::Client* client, const PairConfig& config,
+                           Readiness& found) {
+  const PostgresOptions options{.url = config.postgres.url,
+                                .password_file = config.postgres.password_file};
+  absl::StatusOr<Choices> open = absl::UnavailableError("Fastpath does not answer");
+  if (client != nullptr) open = OpenChoices(*client, options, config);
+  if (!open.ok()) {
+    const absl::StatusOr<Rows> slot = postgres.Query(
+        absl::StrCat("SELECT FROM pg_catalog.pg_replication_slots WHERE slot_name = ",
+                     postgres.Quote(config.postgres.slot)),
+        "look for the pair's slot");
+    if (!slot.ok()) return slot.status();
+    if (slot->size() > 0) {
+      found.lacks.push_back(
+          {.what = "it is unknown whether a default would switch a running mapping: " +
+                   Words(open.status()),
+           .remedy = "repeat the check when Fastpath answers"});
+      return absl::OkStatus();
+    }
+    open = ChoicesOfNewPair(options, config);
+  }
+  if (!open.ok()) return open.status();
+  for (const Choice& choice : *open)
+    found.lacks.push_back(
+        {.what = choice.what, .remedy = absl::StrJoin(choice.lines, "\n         ")});
+  return absl::OkStatus();
+}
+
 // Fastpath need not run yet.
-void CheckFastpath(Postgres& postgres, PairConfig config, const std::string& file,
-                   Readiness& found) {
+absl::Status CheckFastpath(Postgres& postgres, PairConfig config, const std::string& file,
+                           Readiness& found) {
   config.fastpath.deadline = kCheckAwaitsFastpath;
   absl::StatusOr<client::Client> client = client::Client::Connect(config.fastpath);
   absl::Status asked =
       client.ok() ? CompareWithPairs(*client, config, file, found) : client.status();
   if (!asked.ok())
     found.notes.push_back("it is unknown whether another pair has this `slot`: " + Words(asked));
+  const bool answers = client.ok() && !absl::IsUnavailable(asked);
   std::optional<Records> records;
-  if (client.ok() && !absl::IsUnavailable(asked)) records.emplace(*client, config.postgres.slot);
+  if (answers) records.emplace(*client, config.postgres.slot);
   CheckDraftGuards(postgres, records ? &*records : nullptr, config, found);
-  if (client.ok() && !absl::IsUnavailable(asked))
-    asked = CompareWithItems(postgres, *client, config, found);
+  if (answers) asked = CompareWithItems(postgres, *client, config, found);
   if (!asked.ok()) {
     found.notes.push_back(
         "it is unknown whether a mapping would overwrite values that programs wrote: " +
         Words(asked));
   }
+  return ReportChoices(postgres, answers ? &*client : nullptr, config, found);
 }
 
 // Returns notes. Without Fastpath no column is excused.
@@ -148,7 +181,9 @@ absl::StatusOr<Readiness> CheckMappings(CheckCommand& command) {
       !drafts.ok()) {
     return drafts;
   }
-  if (command.file) CheckFastpath(*postgres, *command.file, command.config, *readiness);
+  if (!command.file) return readiness;
+  const absl::Status asked = CheckFastpath(*postgres, *command.file, command.config, *readiness);
+  if (!asked.ok()) return asked;
   return readiness;
 }
 

@@ -92,7 +92,7 @@ absl::Status CheckNotPaused(const absl::StatusOr<Modes>& modes) {
   return absl::FailedPreconditionError("run `fastpath-pair read-only off` first");
 }
 
-// The setting stays, because readers must not get old items unless a person decides so.
+// In a pause the setting stays, so that readers get no old items.
 absl::Status TellOfFreshTables(client::Client& client, const std::string& pair) {
   const auto tables = client.ListTables().Wait();
   if (!tables.ok()) return ToStatus(tables.failure(), "list the tables");
@@ -103,6 +103,13 @@ absl::Status TellOfFreshTables(client::Client& client, const std::string& pair) 
                      table.name(), " --no-fresh`"));
   }
   return absl::OkStatus();
+}
+
+absl::Status LeaveFreshTables(client::Client& client, const std::string& pair) {
+  const absl::StatusOr<Names> ended = EndFreshReads(client, pair);
+  for (const std::string& table : ended.value_or(Names()))
+    Say(absl::StrCat("ended fresh reads of ", table, ": its items no longer follow their rows"));
+  return ended.status();
 }
 
 // A table that only has the name in the file keeps the drafts of its own pair.
@@ -128,11 +135,10 @@ absl::Status TellOfProtection(client::Client& client, const std::vector<Mapping>
     if (table.protected_attributes().empty() ||
         std::ranges::count(mappings, table.name(), &Mapping::into) == 0)
       continue;
-    const std::string update = absl::StrCat("`fastpath table update ", table.name());
     Say(absl::StrCat("programs still cannot write the protected attributes of ", table.name(), " (",
                      Printable(absl::StrJoin(table.protected_attributes(), ", ")),
-                     "). To end the protection of them all, run ",
-                     table.fresh_pair().empty() ? "" : update + " --no-fresh`, and then ", update,
+                     "). To end the protection of them all, run `fastpath table update ",
+                     table.name(),
                      " --project`. A later `run` overwrites their changes to the rows' items"));
   }
   return absl::OkStatus();
@@ -170,7 +176,7 @@ absl::Status Drop(const PairConfig& config, const DropCommand& command) {
   absl::Status status = LeaveSlot(*postgres, config.postgres.slot);
   if (status.ok()) status = DropPublication(*postgres, config.postgres.publication);
   if (status.ok()) status = UnguardDrafts(*postgres, config);
-  if (status.ok()) status = TellOfFreshTables(*client, records.pair());
+  if (status.ok()) status = LeaveFreshTables(*client, records.pair());
   if (status.ok()) status = TellOfProtection(*client, *mappings);
   if (!status.ok() || !command.forget) return status;
   status = ForgetVersions(*postgres, *mappings);

@@ -1,6 +1,7 @@
 #include <cstdio>
 #include <filesystem>
 #include <memory>
+#include <optional>
 #include <string>
 #include <system_error>
 #include <vector>
@@ -24,7 +25,7 @@ struct InitCommand {
   std::vector<std::string> endpoints = {"127.0.0.1:7400"};
   std::string slot;
   std::string listen;
-  bool fresh = false;
+  std::optional<bool> fresh;
 };
 
 std::string TomlList(const std::vector<std::string>& texts) {
@@ -60,7 +61,7 @@ Exit RunInit(const InitCommand& command) {
   }
   absl::StatusOr<Postgres> postgres = command.server.Connect();
   if (!postgres.ok()) return Refused(postgres.status());
-  if (!command.sql.empty() && command.tables.empty() && !command.fresh) {
+  if (!command.sql.empty() && command.tables.empty() && !command.fresh.has_value()) {
     PrintText(stdout, head);
     return kOk;
   }
@@ -88,17 +89,22 @@ void AddInit(CLI::App& app, Exit& exit) {
       ->delimiter(',');
   added
       ->add_option("--sql", command->sql,
-                   "Tables of Fastpath to query in PostgreSQL. Without --tables or --fresh, the "
-                   "file has no mappings")
+                   "Tables of Fastpath to query in PostgreSQL. Without --tables, --fresh or "
+                   "--no-fresh, the file has no mappings")
       ->delimiter(',');
   added
       ->add_option("--endpoints", command->endpoints,
                    "Nodes of Fastpath, for the file: HOST:PORT,...")
       ->delimiter(',')
       ->capture_default_str();
-  added->add_flag(
-      "--fresh", command->fresh,
-      "Let consistent reads see all commits, and only the pair change mapped attributes");
+  CLI::Option* const fresh = added->add_flag_callback(
+      "--fresh", [command] { command->fresh = true; },
+      "Name the defaults `protect` and `fresh` in each mapping, as a filled table needs");
+  added
+      ->add_flag_callback(
+          "--no-fresh", [command] { command->fresh = false; },
+          "Let consistent reads miss the latest commits, and work without the daemon")
+      ->excludes(fresh);
   added->add_option(
       "--slot", command->slot,
       "The name of the slot and the publication; each pair of a cluster needs its own");

@@ -9,6 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/commands/commands.h"
+#include "client/hybrid/rows/choices.h"
 #include "client/hybrid/setup/load.h"
 #include "client/hybrid/write_behind/seeder.h"
 
@@ -39,6 +40,8 @@ Exit RunLoad(const LoadCommand& command) {
   if (!mappings) return kUsage;
   absl::StatusOr<client::Client> client = client::Client::Connect(config->fastpath);
   if (!client.ok()) return Refused(client.status());
+  if (const absl::Status chosen = CheckChosen(*client, *config); !chosen.ok())
+    return Refused(chosen);
   Loader loader(*config, *std::move(client), [&](client::Client& connected) {
     return std::make_unique<Seeder>(*config, connected);
   });

@@ -77,7 +77,7 @@ using ModesChange = absl::FunctionRef<absl::Status(ModeSession&, const Named&)>;
 
 absl::Status ChangeModes(client::Client& client, const PairConfig& config,
                          const ModesCommand& command, const Named& named, ModesChange change) {
-  if (absl::Status own = CheckOwnDatabase(client, config, command.config); !own.ok()) return own;
+  if (absl::Status own = CheckMayApply(client, config, command.config); !own.ok()) return own;
   const auto say = [](const std::string& line) { PrintTextLine(stderr, line); };
   absl::StatusOr<ModeSession> session = ModeSession::Open(
       client, {config, std::chrono::seconds(command.timeout_s), StopOnSignals(), say});

@@ -169,7 +169,7 @@ Exit RunOwed(const OwedCommand& command) {
   absl::StatusOr<client::Client> client = client::Client::Connect(config->fastpath);
   if (!client.ok()) return Refused(client.status());
   if (command.write) {
-    if (absl::Status own = CheckOwnDatabase(*client, *config, command.config); !own.ok())
+    if (absl::Status own = CheckMayApply(*client, *config, command.config); !own.ok())
       return Refused(own);
   }
   if (kept) {

@@ -16,6 +16,7 @@
 #include "client/hybrid/postgres/print.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/projector/notes.h"
+#include "client/hybrid/rows/choices.h"
 #include "client/hybrid/setup/admission.h"
 #include "client/hybrid/state/mode.h"
 #include "client/hybrid/verify/drafts.h"
@@ -154,9 +155,10 @@ Exit RunVerify(const VerifyCommand& command) {
   }
   const bool all = command.mappings.empty() && command.sql.empty();
   const bool with_mappings = all ? !config->OnlySql() : !command.mappings.empty();
-  if (command.repair && with_mappings) {
-    if (absl::Status own = CheckOwnDatabase(*client, *config, command.config); !own.ok())
-      return Refused(own);
+  if (with_mappings) {
+    const absl::Status fits = command.repair ? CheckMayApply(*client, *config, command.config)
+                                             : CheckChosen(*client, *config);
+    if (command.repair ? !fits.ok() : absl::IsFailedPrecondition(fits)) return Refused(fits);
   }
   const std::stop_token stop = StopOnSignals();
   Records records(*client, config->postgres.slot);

@@ -25,10 +25,12 @@ auto ConnectionsOf(const PairConfig& config) {
 
 }  // namespace
 
-ConfigWatch::ConfigWatch(std::string file, std::string text, PairConfig config, Notices& notices)
+ConfigWatch::ConfigWatch(std::string file, std::string text, PairConfig config, Notices& notices,
+                         Objection objection)
     : file_(std::move(file)),
       first_(std::move(config)),
       notices_(notices),
+      objection_(std::move(objection)),
       judged_(text),
       seen_(std::move(text)) {}
 
@@ -57,28 +59,36 @@ std::optional<PairConfig> ConfigWatch::Take() {
   return std::exchange(next_, std::nullopt);
 }
 
+bool ConfigWatch::IsNewAndSteady(const std::string& text) {
+  std::lock_guard lock(mutex_);
+  return std::exchange(seen_, text) == text && text != judged_;
+}
+
+absl::StatusOr<std::string> ConfigWatch::RefusalOf(const PairConfig& config) const {
+  if (config.mappings.empty() && !(first_.OnlySql() && config.OnlySql()))
+    return std::string("it has no [[mapping]]");
+  // Its mappings may be meant for another server.
+  if (ConnectionsOf(config) != ConnectionsOf(first_))
+    return std::string("a change of [postgres], [fastpath] or [http] needs a restart");
+  return objection_ ? objection_(config) : std::string();
+}
+
 void ConfigWatch::Poll() {
   const std::optional<std::string> text = Read();
+  if (!text || !IsNewAndSteady(*text)) return;
+  absl::StatusOr<PairConfig> config = ParsePairConfig(*text, file_);
+  const absl::StatusOr<std::string> refusal =
+      config.ok() ? RefusalOf(*config) : Words(config.status());
   std::lock_guard lock(mutex_);
-  if (!text || std::exchange(seen_, *text) != *text || seen_ == judged_) return;
-  judged_ = seen_;
-  absl::StatusOr<PairConfig> config = ParsePairConfig(judged_, file_);
-  std::string refusal;
-  if (!config.ok()) {
-    refusal = Words(config.status());
-  } else if (config->mappings.empty() && !(first_.OnlySql() && config->OnlySql())) {
-    refusal = "it has no [[mapping]]";
-  } else if (ConnectionsOf(*config) != ConnectionsOf(first_)) {
-    // Its mappings may be meant for another server.
-    refusal = "a change of [postgres], [fastpath] or [http] needs a restart";
-  }
-  if (refusal.empty()) {
+  if (refusal.ok()) judged_ = *text;
+  if (refusal.ok() && refusal->empty()) {
     notices_.Warn("file", {});
     next_ = *std::move(config);
     changed_.request_stop();
     return;
   }
-  notices_.Warn("file", {absl::StrCat("the changed file ", file_, " is not in use: ", refusal)});
+  notices_.Warn("file", {absl::StrCat("the changed file ", file_, " is not in use: ",
+                                      refusal.value_or(Words(refusal.status())))});
 }
 
 }  // namespace fastpath::hybrid

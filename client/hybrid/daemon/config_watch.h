@@ -6,11 +6,13 @@
 #pragma once
 
 #include <chrono>
+#include <functional>
 #include <mutex>
 #include <optional>
 #include <stop_token>
 #include <string>
 
+#include "absl/status/statusor.h"
 #include "client/hybrid/mapping/pair_config.h"
 #include "client/hybrid/projector/notices.h"
 
@@ -18,12 +20,16 @@ namespace fastpath::hybrid {
 
 class ConfigWatch {
  public:
+  // Returns why a changed file cannot be taken, or "". After an error Poll asks again.
+  using Objection = std::function<absl::StatusOr<std::string>(const PairConfig&)>;
+
   // `text`: the file as the daemon has read it at its start; `config` is made from it.
-  ConfigWatch(std::string file, std::string text, PairConfig config, Notices& notices);
+  ConfigWatch(std::string file, std::string text, PairConfig config, Notices& notices,
+              Objection objection = nullptr);
 
   static constexpr std::chrono::milliseconds kPollEvery{500};
 
-  // Reads the file.
+  // Reads the file. Only one thread may call it.
   void Poll();
   // The token is stopped once Poll has found a new configuration. Ask again after each Take.
   std::stop_token changed();
@@ -34,10 +40,13 @@ class ConfigWatch {
 
  private:
   std::optional<std::string> Read() const;
+  bool IsNewAndSteady(const std::string& text);
+  absl::StatusOr<std::string> RefusalOf(const PairConfig& config) const;
 
   const std::string file_;
   const PairConfig first_;
   Notices& notices_;
+  const Objection objection_;
   std::mutex mutex_;
   std::optional<PairConfig> next_;
   std::stop_source changed_;  // It is stopped while `next_` is set.

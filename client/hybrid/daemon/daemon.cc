@@ -32,6 +32,7 @@
 #include "client/hybrid/projector/notes.h"
 #include "client/hybrid/projector/slot.h"
 #include "client/hybrid/projector/sweep.h"
+#include "client/hybrid/rows/choices.h"
 #include "client/hybrid/sql/copier.h"
 #include "client/hybrid/workers/stop.h"
 #include "client/hybrid/write_behind/consolidator.h"
@@ -106,7 +107,8 @@ Daemon::Daemon(DaemonOptions options, client::Client client, SqlCopier& copier,
       rounds_(postgres_, options_.config.postgres.slot, *client_, waiting_, asked_, projector_,
               counters_),
       admission_(records_, options_.config, options_.file, stop, options_.rollback_after_s),
-      file_(options_.file, options_.text, options_.config, counters_.notices) {}
+      file_(options_.file, options_.text, options_.config, counters_.notices,
+            std::bind_front(&Daemon::WhyUnchosen, this)) {}
 
 // The client's thread calls the projector, so the client has to end before the projector.
 Daemon::~Daemon() {
@@ -204,6 +206,25 @@ absl::Status Daemon::OnBroken(const absl::Status& status) {
   return absl::OkStatus();
 }
 
+absl::StatusOr<std::string> Daemon::WhyUnchosen(const PairConfig& config) {
+  const absl::StatusOr<Choices> open = OpenChoices(*client_, postgres_, config);
+  if (!open.ok()) return open.status();
+  return open->empty() ? "" : open->front().Summary();
+}
+
+// Another daemon may have changed the pair since a standby has started.
+absl::StatusOr<Admission::Verdict> Daemon::AskAdmission(bool claim) {
+  if (claim || !chosen_) {
+    const absl::StatusOr<Choices> open = OpenChoices(*client_, postgres_, options_.config);
+    if (!open.ok()) return open.status();
+    chosen_ = open->empty();
+    if (!chosen_ && !followed_) return RefusalOf(*open);
+    if (!chosen_)
+      return Admission::Verdict{false, "does not take over: " + open->front().Summary()};
+  }
+  return claim ? admission_.Claim() : admission_.Look();
+}
+
 absl::Status Daemon::Obey(const absl::StatusOr<Admission::Verdict>& verdict) {
   if (!verdict.ok()) return verdict.status();
   holder_->Seek(verdict->admitted);
@@ -227,7 +248,7 @@ absl::Status Daemon::WaitForLease() {
     SetActive(false);
     claimed_ = false;
     if (TakeChangedFile() || std::chrono::steady_clock::now() >= look_due) {
-      absl::Status status = Obey(admission_.Look());
+      absl::Status status = Obey(AskAdmission(/*claim=*/false));
       if (absl::IsFailedPrecondition(status)) return status;
       if (!status.ok() && !failing) spdlog::warn("waits_for_fastpath reason=\"{}\"", Words(status));
       failing = !status.ok();
@@ -302,7 +323,7 @@ absl::Status Daemon::Follow() {
   SetActive(true);
   TakeChangedFile();
   rounds_.BeginPolls();
-  if (absl::Status status = Obey(admission_.Claim()); !status.ok()) return status;
+  if (absl::Status status = Obey(AskAdmission(/*claim=*/true)); !status.ok()) return status;
   claimed_ = !counters_.outdated;
   if (!claimed_) return absl::OkStatus();
   const PairConfig& config = options_.config;

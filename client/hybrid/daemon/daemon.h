@@ -60,6 +60,9 @@ class Daemon {
 
  private:
   absl::Status WaitForLease();
+  // Asks Admission, unless the file has open choices. Before the first stream these are an error.
+  absl::StatusOr<Admission::Verdict> AskAdmission(bool claim);
+  absl::StatusOr<std::string> WhyUnchosen(const PairConfig& config);  // "": it has no open choice.
   // Seeks the lease or gives it up, as the verdict says.
   absl::Status Obey(const absl::StatusOr<Admission::Verdict>& verdict);
   // Prepares everything, then follows the stream until something breaks.
@@ -97,6 +100,7 @@ class Daemon {
   SlotPatience patience_;
   bool followed_ = false;  // The first stream has begun: from now on errors are retried.
   bool set_back_ = false;  // As the last stream's Follower::set_back, until the record says it.
+  bool chosen_ = false;    // The file had no open choice when the daemon last asked.
   ConfigWatch file_;
   Fitness fitness_{options_.config, *client_, counters_};
   Worker housekeeping_;

@@ -24,14 +24,9 @@ std::string ProblemText(const std::optional<Hazard>& problem) {
 }
 
 std::string SecretWarning(const Mapping& mapping, const std::string& column) {
-  if (mapping.leave_secrets.value_or(false)) {
-    return absl::StrCat("mapping ", mapping.name, " no longer copies the column ", InQuotes(column),
-                        ", which now looks like a secret, so items lose its attribute. Add it to "
-                        "`leave` to accept that, or set leave_secrets = false");
-  }
-  return absl::StrCat("mapping ", mapping.name, " copies the new column ", InQuotes(column),
-                      ", which is named like a secret. Add leave_secrets = true to leave it out, "
-                      "or false to accept it");
+  return absl::StrCat("mapping ", mapping.name, " no longer copies the column ", InQuotes(column),
+                      ", which now looks like a secret, so items lose its attribute. Add it to "
+                      "`leave` to accept that, or set leave_secrets = false");
 }
 
 }  // namespace

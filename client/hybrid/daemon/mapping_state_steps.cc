@@ -16,15 +16,12 @@ namespace {
 constexpr std::chrono::seconds kStreamAwaitsSearch{3};
 constexpr size_t kRetiredLimit = 100;  // The latest ones are kept.
 
-// A column that was there when the rules were written is copied or left out on purpose.
+// A column that was there when the rules were written is left out on purpose.
 Names LateSecrets(const MappingRecord& before, const Fingerprint& now, const Proof& proof) {
   const auto then = before.fingerprint.facts.find("rules");
   const bool same_rules =
       then != before.fingerprint.facts.end() && then->second == now.facts.at("rules");
-  Names late = proof.rules->secrets();
-  std::erase_if(late, [&](const std::string& name) {
-    return !Has(before.secrets, name) && (!same_rules || Has(before.led, name));
-  });
+  Names late;
   if (!same_rules || proof.rules->mapping().query) return late;
   for (const std::string& name : proof.rules->left_secrets()) {
     if (Has(before.secrets, name) || Has(before.led, name) ||

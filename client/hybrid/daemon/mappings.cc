@@ -14,6 +14,7 @@
 #include "client/hybrid/projector/health.h"
 #include "client/hybrid/projector/targets.h"
 #include "client/hybrid/rows/binding.h"
+#include "client/hybrid/rows/items.h"
 #include "client/hybrid/state/consents.h"
 
 namespace fastpath::hybrid {

@@ -12,6 +12,7 @@
 #include "client/hybrid/postgres/times.h"
 #include "client/hybrid/projector/health.h"
 #include "client/hybrid/projector/notes.h"
+#include "client/hybrid/rows/choices.h"
 #include "client/hybrid/setup/admission.h"
 #include "client/hybrid/setup/shared_tables.h"
 #include "client/hybrid/state/definition.h"
@@ -96,6 +97,9 @@ absl::Status AddFileWarnings(Records& records, const PairConfig& config, const s
   const absl::StatusOr<std::string> why = Admission(records, config, file).WhyKeptOut();
   if (!why.ok()) return why.status();
   if (!why->empty()) warnings.push_back(*why);
+  const PostgresOptions postgres{config.postgres.url, config.postgres.password_file};
+  for (const Choice& choice : OpenChoices(records.client(), postgres, config).value_or(Choices()))
+    warnings.push_back(choice.Summary());
   const absl::StatusOr<SharedTables> shared = SharedTables::Read(records);
   if (!shared.ok()) return shared.status();
   const auto clashes = shared->Warnings(records.client(), config.mappings);

@@ -295,12 +295,9 @@ class BoundMapping::Binder {
     for (const AttributeRule& rule : mapping().as) {
       if (rule.column == name) return Add(rule);
     }
-    if (!InKey(index) && LooksSecret(relation_.columns[index], types_)) {
-      if (mapping().leave_secrets.value_or(false)) {
-        bound_.left_secrets_.push_back(name);
-        return absl::OkStatus();
-      }
-      if (!mapping().leave_secrets.has_value()) bound_.secrets_.push_back(name);
+    if (IsLeftAsSecret(mapping(), relation_.columns[index], types_)) {
+      bound_.left_secrets_.push_back(name);
+      return absl::OkStatus();
     }
     return Add({name, name, Form::kNatural, mapping().place});
   }

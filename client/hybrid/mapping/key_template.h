@@ -27,6 +27,7 @@ class KeyTemplate {
   bool bare() const { return columns_.size() == 1 && literals_[0].empty() && literals_[1].empty(); }
   // Every key begins with this text.
   const std::string& prefix() const { return literals_[0]; }
+  const std::vector<std::string>& literals() const { return literals_; }
   // False: the two never give the same text.
   bool CanMeet(const KeyTemplate& other) const;
 

@@ -52,14 +52,13 @@ class BoundMapping {
   std::vector<std::string> RowNames(const RowChange& change) const;
 
   const Mapping& mapping() const { return mapping_; }
+  void SetFresh(bool fresh) { mapping_.fresh = fresh; }
   // Adds attributes that the mapping owned before, such as those of dropped columns. Every row that
   // is written from now on removes them.
   void Retire(const std::vector<std::string>& attributes);
 
   // The attributes that the mapping owns, without the key: sorted, each once.
   const std::vector<std::string>& owned() const { return owned_; }
-  // Those of them that are named like secrets, if the mapping says nothing about that.
-  const std::vector<std::string>& secrets() const { return secrets_; }
   // The columns that stay out only because of `leave_secrets`.
   const std::vector<std::string>& left_secrets() const { return left_secrets_; }
   // The table of Fastpath as the mapping needs it: name, keys, TTL attribute and fresh reads.
@@ -97,7 +96,6 @@ class BoundMapping {
   std::vector<std::vector<Source>> key_;  // For each key attribute the columns of its template.
   std::vector<BoundAttribute> attributes_;
   std::vector<std::string> owned_;
-  std::vector<std::string> secrets_;
   std::vector<std::string> left_secrets_;
 };
 

@@ -282,6 +282,20 @@ absl::Status CheckConstants(const std::vector<KeyRule>& key) {
   return absl::OkStatus();
 }
 
+void TakeDefaults(const toml::table& block, Mapping& mapping) {
+  const auto take = [&](const char* name, bool on, bool& setting) {
+    if (!block.contains(name)) setting = on;
+    return on && !block.contains(name);
+  };
+  Defaulted& defaulted = mapping.defaulted;
+  defaulted.protect = take("protect", true, mapping.protect);
+  defaulted.fresh = take("fresh", mapping.protect && !mapping.shared_table, mapping.fresh);
+  defaulted.seed_drafts = take("seed_drafts", true, mapping.seed_drafts);
+  defaulted.delete_ends_drafts =
+      take("delete_ends_drafts", mapping.seed_drafts, mapping.delete_ends_drafts);
+  defaulted.leave_secrets = take("leave_secrets", true, mapping.leave_secrets);
+}
+
 // Checks that need the whole block.
 absl::Status CheckBlock(const Mapping& mapping) {
   const auto refuse = [](const std::string& place, const std::string& what) {
@@ -305,10 +319,6 @@ absl::Status CheckBlock(const Mapping& mapping) {
   if (mapping.fresh && !mapping.protect) {
     return refuse(mapping.place,
                   "fresh needs protect = true, or programs could overwrite a commit");
-  }
-  if (mapping.fresh && !mapping.ttl_attribute().empty()) {
-    return refuse(mapping.place,
-                  "fresh excludes ttl, since an item could expire while its row stays");
   }
   const auto in_key = [&](const AttributeRule& rule) {
     return std::any_of(mapping.key.begin(), mapping.key.end(),
@@ -344,8 +354,7 @@ absl::StatusOr<Mapping> ReadMappingBlock(const TomlFile& file, const toml::table
        {"key", Key(file, mapping.key), "key = { id = \"{id}\" }"},
        {"attributes", Attributes(file, mapping.attributes)},
        {"leave", file.Texts(mapping.leave)},
-       {"leave_secrets",
-        [&](const toml::node& node) { return file.Flag(mapping.leave_secrets.emplace())(node); }},
+       {"leave_secrets", file.Flag(mapping.leave_secrets)},
        {"as", Forms(file, mapping.as)},
        {"ttl", Ttl(file, mapping)},
        {"write_behind", Attributes(file, drafts)},
@@ -365,6 +374,7 @@ absl::StatusOr<Mapping> ReadMappingBlock(const TomlFile& file, const toml::table
        {"atomic", file.Flag(mapping.atomic)}});
   if (!taken.ok()) return taken;
   if (drafts) mapping.write_behind = *std::move(drafts);
+  TakeDefaults(block, mapping);
   if (absl::Status bad = CheckSource(mapping); !bad.ok()) return bad;
   if (mapping.into.empty()) mapping.into = mapping.name;
   if (mapping.into.size() < kTableNameMinBytes) {

@@ -139,7 +139,7 @@ absl::Status CheckTogether(const Mapping& one, const Mapping& other) {
       one.ttl_attribute() != other.ttl_attribute()) {
     return refuse(absl::StrCat("the table \"", one.into, "\" and another ttl attribute than"));
   }
-  if (one.fresh != other.fresh) {
+  if (one.fresh != other.fresh && !one.defaulted.fresh && !other.defaulted.fresh) {
     return refuse(absl::StrCat("the table \"", one.into, "\" and another value of fresh than"));
   }
   return CheckOneWay(one, other);

@@ -44,6 +44,15 @@ struct CacheTimes {
   std::chrono::milliseconds negative{1'000};  // The fact that there is no such entity.
 };
 
+// The settings of a mapping that are on only because its file does not name them (rows/choices.h).
+struct Defaulted {
+  bool protect = false;
+  bool fresh = false;
+  bool seed_drafts = false;
+  bool delete_ends_drafts = false;
+  bool leave_secrets = false;
+};
+
 struct Mapping {
   std::string name;
   std::string schema;  // `schema` and `table` are the parts of `from`, or a query's first table.
@@ -80,10 +89,10 @@ struct Mapping {
   // Consistent reads of its table see all commits. The mappings of a table agree in this.
   bool fresh = false;
   std::string pair;  // The name of the file's slot.
-  // Whether columns that are named like secrets stay out, unless the mapping names them. If it is
-  // not set, they are copied, and a later one causes a warning.
-  std::optional<bool> leave_secrets = {};
+  // Columns that are named like secrets stay out, unless the mapping names them.
+  bool leave_secrets = false;
   bool shared_table = false;  // Other pairs may write its table, with other keys.
+  Defaulted defaulted = {};
   // Not from the file: the columns of `leave` that were dropped, with the numbers that they had.
   std::map<std::string, int> dropped = {};
   // Whether a deleted row's key can get another row. Only a repository reads it. If it is not set,

@@ -263,6 +263,7 @@ class Parser {
       output.plain = true;
       output.columns = {*plain};
     }
+    if (output.plain || unnamed.end != span.end) output.name = tokens_[span.end - 1].text;
     return output;
   }
 
@@ -451,6 +452,11 @@ class Parser {
 };
 
 }  // namespace
+
+bool Query::MayComeFromStar(std::string_view result_column) const {
+  return std::ranges::any_of(outputs, &Expression::all) &&
+         std::ranges::count(outputs, result_column, &Expression::name) == 0;
+}
 
 std::string Query::TableNames() const {
   return absl::StrJoin(tables, ", ", [](std::string* out, const QueryTable& table) {

@@ -34,6 +34,7 @@ struct Expression {
   bool plain = false;               // It is only a column: columns[0].
   bool all = false;                 // All columns of columns[0].table, or of all tables.
   std::string place;
+  std::string name = {};  // An output's alias, or the column of a plain one.
 };
 
 struct QueryTable {
@@ -67,6 +68,7 @@ struct Query {
 
   // "public.orders, public.lines"
   std::string TableNames() const;
+  bool MayComeFromStar(std::string_view result_column) const;
 };
 
 // InvalidArgument: names a part that is wrong or cannot be followed, its place, and a remedy.

@@ -1,5 +1,6 @@
 #include "client/hybrid/mapping/secrets.h"
 
+#include <algorithm>
 #include <string>
 
 #include "absl/strings/ascii.h"
@@ -22,6 +23,8 @@ std::string WordsOfName(const std::string& name) {
   return words.back() == '_' ? words : words + "_";
 }
 
+}  // namespace
+
 bool IsNamedLikeSecret(const std::string& name) {
   const std::string words = WordsOfName(name);
   for (const char* const part : {"password", "passwd", "passphrase"}) {
@@ -37,8 +40,6 @@ bool IsNamedLikeSecret(const std::string& name) {
   return false;
 }
 
-}  // namespace
-
 // Flags, times and numbers hold no secret, whatever their name: password_changed_at, token_count.
 bool LooksSecret(const Column& column, const TypeTable& types) {
   if (column.type == oid::kBool || !IsNamedLikeSecret(column.name)) return false;
@@ -46,6 +47,19 @@ bool LooksSecret(const Column& column, const TypeTable& types) {
       ValueReader::Of(types, column.type, column.modifier, Form::kNatural);
   return !(reader.ok() && reader->KeyType() == model::Type::kNumber) &&
          !ValueReader::Of(types, column.type, column.modifier, Form::kEpoch).ok();
+}
+
+// By default a query gets the columns that it names.
+bool IsLeftAsSecret(const Mapping& mapping, const Column& column, const TypeTable& types) {
+  const auto in_key = [&](const KeyRule& rule) {
+    return std::ranges::count(rule.columns.columns(), column.name) > 0;
+  };
+  const bool named = std::ranges::any_of(mapping.key, in_key) ||
+                     std::ranges::count(mapping.as, column.name, &AttributeRule::column) > 0 ||
+                     (mapping.ttl && mapping.ttl->attribute == column.name) ||
+                     (mapping.query && mapping.defaulted.leave_secrets &&
+                      !mapping.query->MayComeFromStar(column.name));
+  return mapping.leave_secrets && !named && LooksSecret(column, types);
 }
 
 }  // namespace fastpath::hybrid

@@ -3,6 +3,9 @@
 // Thread-safe: no state.
 #pragma once
 
+#include <string>
+
+#include "client/hybrid/mapping/pair_config.h"
 #include "client/hybrid/postgres/change.h"
 #include "client/hybrid/postgres/types.h"
 
@@ -10,5 +13,8 @@ namespace fastpath::hybrid {
 
 // Never-change: the items of mappings with `leave_secrets` depend on it.
 bool LooksSecret(const Column& column, const TypeTable& types);
+bool IsNamedLikeSecret(const std::string& name);  // Its type may still show that it is none.
+// For a mapping without `attributes`.
+bool IsLeftAsSecret(const Mapping& mapping, const Column& column, const TypeTable& types);
 
 }  // namespace fastpath::hybrid

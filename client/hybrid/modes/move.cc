@@ -116,6 +116,7 @@ class Move {
     }
     absl::Status status;
     if (request_.to == Mode::kFastpath) status = CheckReadyToLead(session_, *table_);
+    if (request_.to == Mode::kFastpathOnly) status = CheckNoSecretLeft(*table_);
     if (status.ok() && request_.to != Mode::kFastpathOnly && !request_.accept_differences)
       status = CheckComparedReads(session_, mapping_, request_.compared_reads);
     return status.ok() ? Save(now().mode, request_.to) : status;

@@ -8,6 +8,8 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/projector/notes.h"
 #include "client/hybrid/setup/foreign_values.h"
 #include "client/hybrid/state/compared.h"
@@ -146,6 +148,16 @@ absl::Status CheckReadyToLead(ModeSession& session, const EntityTable& table) {
   }
   if (absl::Status alone = CheckOnlyEntity(session, table); !alone.ok()) return alone;
   return CheckWritable(session.postgres(), table, Led::kRows);
+}
+
+absl::Status CheckNoSecretLeft(const EntityTable& table) {
+  const Names& left = table.binding().mapping.left_secrets();
+  if (left.empty()) return absl::OkStatus();
+  return Objection(
+      "the items of ", table.mapping().name, " lack columns that are named like secrets (",
+      Printable(absl::StrJoin(left, ", ")),
+      "), and would become the only copy. Set leave_secrets = false while PostgreSQL leads, or "
+      "name the columns in `leave` to go on without them");
 }
 
 absl::Status CheckComparedReads(ModeSession& session, const Mapping& mapping, uint64_t demanded) {

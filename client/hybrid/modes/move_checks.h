@@ -17,6 +17,8 @@ absl::Status CheckMove(const PairConfig& config, const Modes& modes, const Mappi
 absl::Status CheckProtection(ModeSession& session, Mapping mapping);
 // Whether both stores are ready for Fastpath to lead.
 absl::Status CheckReadyToLead(ModeSession& session, const EntityTable& table);
+// Whether the items have all columns that the file has not left out by name.
+absl::Status CheckNoSecretLeft(const EntityTable& table);
 // Whether enough reads were compared for the other store to lead.
 absl::Status CheckComparedReads(ModeSession& session, const Mapping& mapping, uint64_t demanded);
 // Whether Fastpath has taken all rows of the mapping.

@@ -5,13 +5,13 @@
 //   items         # the source's name, the target and the key; absent in older records
 //   key           the target and the key, with `delete_ends_drafts`; absent in older records
 //   drafts        # the versions of the drafts' columns; present with `key`
-//   order         # the columns by which a copy reads the rows
-//   tables        # the tables' OIDs; of a query also the versions of their names, and of functions
-//   timeline      only of a query
-//   meaning       # the functions and settings that a query uses; absent in older records
-//   links         # the versions of the rows that attach the fingerprint's partitions
-//   labels        # the versions of the fingerprint's labels
-//   published T   the ids of the publication and of the table's entry in it
+//   off           the defaults that the mapping goes without (rows/choices.h); absent in older
+//   records secrets       # the columns of a query that stay out by default, if there are any order
+//   # the columns by which a copy reads the rows tables        # the tables' OIDs; of a query also
+//   the versions of their names, and of functions timeline      only of a query meaning       # the
+//   functions and settings that a query uses; absent in older records links         # the versions
+//   of the rows that attach the fingerprint's partitions labels        # the versions of the
+//   fingerprint's labels published T   the ids of the publication and of the table's entry in it
 //   file T        the table's file
 //   last T        its highest column number
 //   unique T      the unique indexes of the key; not of a query
@@ -33,6 +33,7 @@
 #include "absl/strings/str_split.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/rows/binding.h"
+#include "client/hybrid/rows/choices.h"
 #include "client/hybrid/state/left_columns.h"
 #include "partition/model/key.h"
 
@@ -265,11 +266,6 @@ bool Renamed(const Names& before, const Names& now) {
 
 }  // namespace
 
-std::string FactOfItems(const Mapping& mapping) {
-  return Hashed(absl::StrCat(mapping.schema, "\n", mapping.table, "\n",
-                             Shape(OnlyKeyOf(mapping), Relation())));
-}
-
 Fingerprint FingerprintOf(const Proof& proof, uint32_t timeline) {
   const Mapping& mapping = proof.rules->mapping();
   const SourceTable& rows = proof.source.rows;
@@ -277,6 +273,10 @@ Fingerprint FingerprintOf(const Proof& proof, uint32_t timeline) {
   Facts& facts = made.facts;
   facts["rules"] = mapping.query ? made.shape : Shape(mapping, Relation());
   facts["items"] = FactOfItems(mapping);
+  facts["off"] = absl::StrJoin(SettingsOff(mapping), " ");
+  const Names& secrets = proof.rules->left_secrets();
+  if (mapping.query && mapping.defaulted.leave_secrets && !secrets.empty())
+    facts["secrets"] = Hashed(absl::StrJoin(secrets, "\n"));
   if (mapping.EndsDrafts()) AddDraftFacts(proof, facts);
   NoteLeftColumns(mapping, proof.catalogue.families.front(), made);
   std::string order;
@@ -316,7 +316,8 @@ std::string WhyDistrusted(const Fingerprint& before, const Proof& proof, uint32_
   const auto differs = [&](const char* name) {
     return FactOf(before.facts, name) != FactOf(now.facts, name);
   };
-  if (differs("rules")) return "the mapping or the columns of its query have changed";
+  if (differs("rules") || differs("secrets"))
+    return "the mapping or the columns of its query have changed";
   if (differs("tables")) return "a table or function was replaced or renamed";
   if (before.facts.contains("meaning") && differs("meaning")) {
     return "a function or setting that its query uses has changed";

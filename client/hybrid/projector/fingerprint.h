@@ -17,7 +17,6 @@ namespace fastpath::hybrid {
 
 // Requires a proof with rules. `timeline`: the server's.
 Fingerprint FingerprintOf(const Proof& proof, uint32_t timeline);
-std::string FactOfItems(const Mapping& mapping);  // It tells which items the mapping can write.
 
 using IsEmpty = absl::FunctionRef<bool(const Family::Member&)>;
 // Why items that were made under `before` may be wrong now. Empty: they are right. `is_empty` is

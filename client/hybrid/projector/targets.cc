@@ -2,13 +2,13 @@
 
 #include <algorithm>
 #include <chrono>
+#include <memory>
 #include <set>
 #include <string>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/state/records.h"
-#include "client/pages.h"
 #include "partition/model/changes.h"
 
 namespace fastpath::hybrid {
@@ -27,11 +27,6 @@ absl::Status Fit(client::Client& client, const Binding& mapping, const api::Tabl
   const std::string place =
       absl::StrCat(mapping.mapping.mapping().place, ": the table ", there.name(), " of Fastpath ");
   if (absl::Status fits = CheckKey(mapping, there); !fits.ok()) return fits;
-  if (!wanted.fresh_pair().empty() && !there.ttl_attribute().empty()) {
-    return absl::FailedPreconditionError(absl::StrCat(
-        place, "expires by `", there.ttl_attribute(), "`, which `fresh` excludes: run ",
-        "`fastpath table update ", there.name(), " --no-ttl`"));
-  }
   if (there.ttl_grace_s() != 0) {
     return absl::FailedPreconditionError(absl::StrCat(
         place, "keeps expired items, which a mapping excludes: run ", "`fastpath table update ",
@@ -125,10 +120,10 @@ absl::Status CheckOnlyPair(client::Client& client, const api::Table& table,
     other = *std::move(found);
   }
   if (other.empty()) return absl::OkStatus();
-  return absl::FailedPreconditionError(
-      absl::StrCat(mapping.place, ": the table ", table.name(), " of Fastpath belongs to the pair ",
-                   other, ", and a table with fresh reads can have only one. ", kForgetAdvice,
-                   ". Then run `fastpath table update ", table.name(), " --no-fresh`"));
+  return absl::FailedPreconditionError(absl::StrCat(
+      mapping.place, ": the table ", table.name(), " of Fastpath belongs to the pair ", other,
+      ", and a table with fresh reads can have only one. ", kForgetAdvice,
+      ". If its file is gone too, run `fastpath table update ", table.name(), " --no-fresh`"));
 }
 
 absl::Status SetFreshPair(client::Client& client, const api::Table& table, const Mapping& mapping,
@@ -215,7 +210,7 @@ absl::Status PrepareTarget(client::Client& client, const std::vector<BindingPtr>
         absl::StrCat(first.place, ": Fastpath leads the table ", table, ", so mapping ", first.name,
                      " cannot write it. If you renamed the mapping, give it its old name"));
   };
-  if (!first.fresh) {  // This comes first, because fresh reads would exclude a new TTL attribute.
+  if (!first.fresh) {  // This comes first, because a fresh table takes no new TTL attribute.
     const auto there = client.DescribeTable(table, limit).Wait();
     if (there.ok() && !there->fresh_pair().empty()) {
       if (absl::Status status = SetFreshPair(client, *there, first, may, limit); !status.ok())
@@ -237,6 +232,33 @@ absl::Status PrepareTarget(client::Client& client, const std::vector<BindingPtr>
       return status;
   }
   return Protect(client, table, {protect.begin(), protect.end()}, may, limit);
+}
+
+absl::Status PrepareLoadedTarget(client::Client& client, const BindingPtr& mapping) {
+  const Mapping& rules = mapping->mapping.mapping();
+  const auto there = client.DescribeTable(rules.into).Wait();
+  if (!there.ok() && there.code() != api::TABLE_NOT_FOUND)
+    return ToStatus(there.failure(), absl::StrCat("look at the table ", rules.into));
+  const api::Table table = there.ok() ? *there : api::Table();
+  const auto loaded = std::make_shared<Binding>(*mapping);
+  loaded->mapping.SetFresh(!table.fresh_pair().empty());
+  const auto& guarded = table.protected_attributes();
+  const Names others = NamesWithout({guarded.begin(), guarded.end()}, mapping->mapping.owned());
+  return PrepareTarget(client, {loaded}, NamesWithout(others, rules.drafts_of_table));
+}
+
+absl::StatusOr<Names> EndFreshReads(client::Client& client, const std::string& pair) {
+  const auto tables = client.ListTables().Wait();
+  if (!tables.ok()) return ToStatus(tables.failure(), "list the tables");
+  Names ended;
+  for (const api::Table& table : *tables) {
+    if (table.fresh_pair() != pair) continue;
+    const auto any = [](const api::Table&) { return absl::OkStatus(); };
+    const absl::Status status = SetFreshPair(client, table, {.pair = pair}, any, kTableChangeLimit);
+    if (!status.ok()) return status;
+    ended.push_back(table.name());
+  }
+  return ended;
 }
 
 absl::Status CheckShareable(client::Client& client, const api::Table& table,
@@ -265,16 +287,6 @@ absl::Status CheckNotRestoring(const api::Table& table) {
   return absl::FailedPreconditionError(
       absl::StrCat("the table ", table.name(),
                    " of Fastpath is being restored. Its rows are copied afterwards"));
-}
-
-absl::StatusOr<bool> HasItems(client::Client& client, const std::string& table) {
-  client::Pages pages(client, table, client::ScanOptions().Limit(1));
-  while (!pages.done()) {
-    const client::Result<client::Page> page = pages.Next().Wait();
-    if (!page.ok()) return ToStatus(page.failure(), absl::StrCat("look into the table ", table));
-    if (page->scanned_count > 0) return true;
-  }
-  return false;
 }
 
 }  // namespace fastpath::hybrid

@@ -32,6 +32,11 @@ inline constexpr char kForgetAdvice[] =
 absl::Status PrepareTarget(client::Client& client, const std::vector<BindingPtr>& mappings,
                            const Names& kept = {}, const MayChange& current = nullptr,
                            std::chrono::milliseconds limit = kTableChangeLimit);
+// For `load`, after which no daemon answers fresh reads. So it leaves that setting as it is, and
+// keeps the protection of the table's other mappings.
+absl::Status PrepareLoadedTarget(client::Client& client, const BindingPtr& mapping);
+// Ends the fresh reads of the pair's tables, and returns their names.
+absl::StatusOr<Names> EndFreshReads(client::Client& client, const std::string& pair);
 // PrepareTarget has nothing to do. `known`: the existing tables.
 bool IsTargetReady(const std::vector<BindingPtr>& mappings, const Names& kept,
                    const std::vector<api::Table>& known);
@@ -51,6 +56,5 @@ absl::Status CheckOwnDrafts(client::Client& client, const api::Table& table,
                             const std::vector<Mapping>& mappings);
 absl::Status CheckKey(const Binding& mapping, const api::Table& table);  // FailedPrecondition.
 absl::Status CheckNotRestoring(const api::Table& table);                 // FailedPrecondition.
-absl::StatusOr<bool> HasItems(client::Client& client, const std::string& table);
 
 }  // namespace fastpath::hybrid

@@ -87,7 +87,8 @@ std::string Shape(const Mapping& mapping, const Relation& relation) {
   for (const AttributeRule& rule : mapping.as) AddRule(text, rule);
   if (mapping.ttl) AddRule(text, *mapping.ttl);
   if (!mapping.exists.empty()) Add(text, "exists " + mapping.exists);
-  if (mapping.leave_secrets.value_or(false)) Add(text, "no secrets");
+  // The default leaves the hash as it is. A fingerprint has the columns that stay out by it.
+  if (mapping.leave_secrets && !mapping.defaulted.leave_secrets) Add(text, "no secrets");
   if (mapping.Seeds()) {
     Add(text, "seeds");
     for (const AttributeRule& rule : mapping.write_behind) AddRule(text, rule);
@@ -100,6 +101,12 @@ std::string Shape(const Mapping& mapping, const Relation& relation) {
   std::sort(columns.begin(), columns.end());  // A partition may have another order.
   for (const std::string& column : columns) Add(text, column);
   return absl::StrFormat("%016x%016x", model::XxHash64(text, 1), model::XxHash64(text, 2));
+}
+
+std::string FactOfItems(const Mapping& mapping) {
+  const std::string text = absl::StrCat(mapping.schema, "\n", mapping.table, "\n",
+                                        Shape(OnlyKeyOf(mapping), Relation()));
+  return absl::StrCat(absl::Hex(model::XxHash64(text, 0)));
 }
 
 std::string QuotedTable(const Relation& relation) {

@@ -39,6 +39,8 @@ std::string ShapeOf(const Column& column);
 // by another key template or a new column, unchanged rows give other items, and must be copied
 // again.
 std::string Shape(const Mapping& mapping, const Relation& relation);
+// A hash of the source's name, the table in Fastpath and the key.
+std::string FactOfItems(const Mapping& mapping);
 
 // For SQL: `"public"."orders"`, or a query in brackets; and `"id", "total"`.
 std::string QuotedTable(const Relation& relation);

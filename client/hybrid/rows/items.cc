@@ -6,11 +6,22 @@
 #include "client/hybrid/postgres/position.h"
 #include "client/hybrid/rows/launch.h"
 #include "client/hybrid/state/records.h"
+#include "client/pages.h"
 
 namespace fastpath::hybrid {
 
 using client::ProjectAnswer;
 using client::Result;
+
+absl::StatusOr<bool> HasItems(client::Client& client, const std::string& table) {
+  client::Pages pages(client, table, client::ScanOptions().Limit(1));
+  while (!pages.done()) {
+    const client::Result<client::Page> page = pages.Next().Wait();
+    if (!page.ok()) return ToStatus(page.failure(), absl::StrCat("look into the table ", table));
+    if (page->scanned_count > 0) return true;
+  }
+  return false;
+}
 
 absl::StatusOr<std::vector<client::BatchItem>> ReadItems(client::Client& client,
                                                          const std::vector<RowKey>& keys) {

@@ -15,6 +15,8 @@
 
 namespace fastpath::hybrid {
 
+absl::StatusOr<bool> HasItems(client::Client& client, const std::string& table);
+
 // Takes at most client::kBatchGetLimit different keys. Returns the items in the same order.
 absl::StatusOr<std::vector<client::BatchItem>> ReadItems(client::Client& client,
                                                          const std::vector<RowKey>& keys);

@@ -10,6 +10,7 @@
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/postgres/times.h"
 #include "client/hybrid/projector/bulletin.h"
+#include "client/hybrid/rows/choices.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -401,6 +402,12 @@ absl::Status CheckOwnDatabase(client::Client& client, const PairConfig& config,
   const absl::StatusOr<std::string> why =
       Admission(records, config, file).WhyOtherDatabase(active.value_or("").empty());
   return !why.ok() || why->empty() ? why.status() : absl::FailedPreconditionError(*why);
+}
+
+absl::Status CheckMayApply(client::Client& client, const PairConfig& config,
+                           const std::string& file) {
+  const absl::Status own = CheckOwnDatabase(client, config, file);
+  return own.ok() ? CheckChosen(client, config) : own;
 }
 
 }  // namespace fastpath::hybrid

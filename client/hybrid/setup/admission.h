@@ -87,5 +87,8 @@ class Admission {
 // For commands that change a store: refuses a foreign database, and a former one of the pair.
 absl::Status CheckOwnDatabase(client::Client& client, const PairConfig& config,
                               const std::string& file);
+// The same for those that apply the mappings. It also refuses a file with open choices.
+absl::Status CheckMayApply(client::Client& client, const PairConfig& config,
+                           const std::string& file);
 
 }  // namespace fastpath::hybrid

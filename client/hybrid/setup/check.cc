@@ -404,7 +404,8 @@ std::string Script(const Readiness& readiness) {
   std::string by_hand;
   for (const Lack& lack : readiness.lacks) {
     if (lack.sql.empty()) {
-      absl::StrAppend(&by_hand, "-- By hand: ", Comment(lack.what), ": ", lack.remedy, ".\n");
+      absl::StrAppend(&by_hand, "-- By hand: ", Comment(lack.what), ": ", Comment(lack.remedy),
+                      ".\n");
       continue;
     }
     // A statement with a gap would end psql, and the pair can run without this one.

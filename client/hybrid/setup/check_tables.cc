@@ -35,11 +35,6 @@ constexpr char kLaterChanges[] =
 // The settings of a table go by the names of attributes, whatever key an item has.
 void NoteOtherEntities(const BoundMapping& bound, Names& notes) {
   const Mapping& mapping = bound.mapping();
-  if (const KeyRule& first = mapping.key.front(); first.columns.constant()) {
-    notes.push_back(absl::StrCat("mapping ", mapping.name, " has the constant partition key ",
-                                 InQuotes(first.columns.prefix()),
-                                 ", so one group holds all its items. A column needs braces"));
-  }
   const auto has_prefix = [](const KeyRule& rule) { return !rule.columns.prefix().empty(); };
   if (std::ranges::none_of(mapping.key, has_prefix)) return;
   Names drafts;
@@ -56,6 +51,13 @@ void NoteOtherEntities(const BoundMapping& bound, Names& notes) {
   if (effects.empty()) return;
   notes.push_back(absl::StrCat("mapping ", mapping.name, " also affects items of ", mapping.into,
                                " with other keys: ", Printable(absl::StrJoin(effects, "; "))));
+}
+
+void NoteLeftSecrets(const BoundMapping& bound, Names& notes) {
+  if (bound.left_secrets().empty()) return;
+  notes.push_back(absl::StrCat("mapping ", bound.mapping().name,
+                               " leaves out columns that are named like secrets: ",
+                               Printable(absl::StrJoin(bound.left_secrets(), ", "))));
 }
 
 class TableChecker {
@@ -189,6 +191,7 @@ class TableChecker {
       if (!proof->rules) continue;
       bound.push_back(&rules.emplace_back(*proof->rules));
       NoteOtherEntities(rules.back(), found_.notes);
+      NoteLeftSecrets(rules.back(), found_.notes);
     }
     if (options_.running_pair_tolerates) return absl::OkStatus();
     for (const Names& broken : {BrokenLimits(options_.mappings), BrokenLimits(bound)}) {

@@ -18,6 +18,7 @@
 #include "client/hybrid/projector/sweep.h"
 #include "client/hybrid/projector/targets.h"
 #include "client/hybrid/rows/binding.h"
+#include "client/hybrid/rows/items.h"
 #include "client/hybrid/setup/foreign_values.h"
 #include "client/hybrid/state/adoptions.h"
 #include "client/hybrid/state/left_columns.h"
@@ -128,7 +129,7 @@ absl::Status Loader::Prepare(const BindingPtr& binding) {
   if (clearance.refusal) return absl::FailedPreconditionError(clearance.refusal->Text());
   absl::Status status;
   if (clearance.restored) status = NoteAdoption(records_, binding->name(), {.restored = true});
-  if (status.ok()) status = PrepareTarget(*client_, {binding});
+  if (status.ok()) status = PrepareLoadedTarget(*client_, binding);
   if (!status.ok()) return status;
   claimant = ReadClaimant(records_, binding);  // The table may be new.
   if (!claimant.ok()) return claimant.status();

@@ -1,6 +1,7 @@
 #include "client/hybrid/setup/write_mappings.h"
 
 #include <algorithm>
+#include <optional>
 #include <set>
 
 #include "absl/strings/str_cat.h"
@@ -28,7 +29,7 @@ std::string SourceText(const TableInfo& table) {
 
 class Writer {
  public:
-  Writer(const TypeTable& types, std::vector<std::string>* warnings, bool fresh)
+  Writer(const TypeTable& types, std::vector<std::string>* warnings, std::optional<bool> fresh)
       : types_(types), warnings_(warnings), fresh_(fresh) {}
 
   void Add(const TableInfo& table) {
@@ -42,10 +43,8 @@ class Writer {
                     "\nfrom = ", TomlText(SourceText(table)), "\n");
     AddKey(table);
     Warn(table, "No key fits a row, which is then set aside, if: ", UnfitKeys(table));
-    text_ += "seed_drafts = true\ndelete_ends_drafts = true\n";
     AddKeysReused(table);
-    text_ += "leave_secrets = true\n";
-    if (fresh_) text_ += "protect = true\nfresh = true\n";
+    if (fresh_.has_value()) text_ += *fresh_ ? "protect = true\nfresh = true\n" : "fresh = false\n";
     const TableInfo rest = LeaveSecrets(table);
     AddForms(rest);
     AddComments(rest);
@@ -55,12 +54,8 @@ class Writer {
     std::string text =
         "# Every column becomes an attribute of its name. `leave = [\"column\"]` leaves one out;\n"
         "# `attributes = { total = \"total\" }` lists the ones to take instead.\n"
-        "# With `leave_secrets`, columns that are named like secrets stay out, also later ones.\n"
-        "# With `seed_drafts`, a column that you name in `write_behind` starts from its value.\n"
-        "# With `delete_ends_drafts`, a deleted row's drafts do not go to the next row of its "
-        "key.\n"
-        "# With `keys_reused = true`, a repository proves that a draft is its row's own, and may "
-        "wait for the daemon.\n" +
+        "# Columns that are named like secrets stay out, also later ones.\n"
+        "# `keys_reused` matters only for drafts (`write_behind`) in a C++ repository.\n" +
         text_;
     if (!left_out_.empty()) text += "\n# Left out:\n" + left_out_;
     return text;
@@ -226,7 +221,7 @@ class Writer {
 
   const TypeTable& types_;
   std::vector<std::string>* const warnings_;  // May be null.
-  const bool fresh_;
+  const std::optional<bool> fresh_;
   std::set<std::string> names_;
   std::string text_;
   std::string left_out_;
@@ -248,7 +243,7 @@ std::string TomlText(const std::string& text) {
 }
 
 std::string WriteMappings(const std::vector<TableInfo>& tables, const TypeTable& types,
-                          std::vector<std::string>* warnings, bool fresh) {
+                          std::vector<std::string>* warnings, std::optional<bool> fresh) {
   Writer writer(types, warnings, fresh);
   for (const TableInfo& table : tables) writer.Add(table);
   return writer.Take();

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -35,6 +36,7 @@ std::string TomlText(const std::string& text);
 // the end it lists the tables without a mapping, and why. Columns that are named like secrets are
 // left out; `warnings` gets a line for each table that has some.
 std::string WriteMappings(const std::vector<TableInfo>& tables, const TypeTable& types = {},
-                          std::vector<std::string>* warnings = nullptr, bool fresh = false);
+                          std::vector<std::string>* warnings = nullptr,
+                          std::optional<bool> fresh = std::nullopt);
 
 }  // namespace fastpath::hybrid

@@ -68,20 +68,7 @@ absl::Status CheckDrafts(Postgres& postgres, const std::vector<Mapping>& mapping
   const std::string role(facts->text(0, 0));
   for (const Mapping& mapping : mappings) {
     if (mapping.write_behind.empty()) continue;
-    if (!mapping.seed_drafts) {
-      found.notes.push_back(absl::StrCat("the drafts of ", mapping.name,
-                                         " do not start from their columns, so `ADD ",
-                                         mapping.write_behind.front().attribute,
-                                         " 1` on an item without the draft writes 1 over the "
-                                         "column's value: add seed_drafts = true to the mapping"));
-    }
-    if (!mapping.delete_ends_drafts) {
-      found.notes.push_back(
-          absl::StrCat("an unwritten draft of ", mapping.name,
-                       " outlives the DELETE of its row, and overwrites ",
-                       "the next row with that key: add delete_ends_drafts = true to the mapping, "
-                       "and look for older ones with `fastpath-pair owed`"));
-    } else if (!mapping.keys_reused) {
+    if (mapping.delete_ends_drafts && !mapping.keys_reused) {
       found.notes.push_back(absl::StrCat(
           "mapping ", mapping.name,
           " does not say whether a deleted row's key is ever used again. If it is, add keys_reused "

@@ -16,6 +16,8 @@ ENDS = LATE + "delete_ends_drafts = true\n"
 
 
 class DeletedRows(seeded.Case):
+    off = seeded.DEFAULTS
+
     def begin_late(self, name, rules=ENDS, rows=3):
         self.make(name, rules, rows)
         self.start()
@@ -102,7 +104,6 @@ class DeletedRows(seeded.Case):
 
     def test_without_the_setting_only_written_drafts_go(self):
         self.begin_late("unset", LATE)
-        self.assertIn("add delete_ends_drafts = true", self.daemon.run("check").stdout)
         self.save(1, 2, 3)
         self.sql(f"BEGIN; {self.claim(1)} UPDATE @ SET note = 'secret' WHERE id = 1; COMMIT; DELETE FROM @ WHERE id < 3;"
                  f"BEGIN; {self.claim(3)} DELETE FROM @ WHERE id = 3; INSERT INTO @ VALUES (3, 'second', 0, 'new'); COMMIT")

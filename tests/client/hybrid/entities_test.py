@@ -24,6 +24,8 @@ def profile(key, **attributes):
 
 
 class Entities(seeded.Case):
+    off = seeded.DEFAULTS
+
     def share(self, name, rules, items, key=PROFILE, rows=2, sort="SK:S"):
         """Makes an application's table, and a mapping into it whose daemon is not started yet."""
         self.make(name, rules, rows)
@@ -145,7 +147,6 @@ class Entities(seeded.Case):
             key = {{ PK = "USER#{{id}}", SK = "PROFILE_PICTURE" }}\n{rules}
             [[mapping]]\nname = "cards"\ninto = "several"\nkey = {{ PK = "CARDS", SK = "USER#{{id}}" }}
             query = "SELECT s.id, p.title FROM several s JOIN pictures p ON p.id = s.id"\n[[mapping]]''')
-        self.assertIn('the constant partition key "CARDS"', self.daemon.run("check").stdout)
         self.start()
         for key, views in ((profile(1), 2), (picture, 3)):
             self.table.update_item(Key=key, AttributeUpdates={"views": {"Value": views}})

@@ -73,7 +73,8 @@ class FailuresTest(unittest.TestCase):
             [[mapping]]
             name = "{self.name}"
             from = "{self.name}"
-            key = {{ id = "{{id}}" }}""", **more)
+            key = {{ id = "{{id}}" }}
+            protect = false""", **more)
         self.daemon.start()
 
     def live(self, times=1):

@@ -126,7 +126,6 @@ class FirstDayTest(unittest.TestCase):
         self.assertEqual(set(mappings), {"child", "parted", "derived", "indexed", "users"} - set(reasons))
         self.assertEqual(mappings["users"]["leave"], ["password_hash", "apiKey", "reset_tokens"])
         self.assertIn("password_hash", made.stderr)
-        self.assertTrue(mappings["users"]["seed_drafts"])
         (_world.folder / "safe.toml").write_text(made.stdout, encoding="utf-8")
         loaded = run("load", "--config", _world.folder / "safe.toml")
         self.assertEqual(loaded.returncode, 0, loaded.stderr)

@@ -12,6 +12,8 @@ SALES = [{"id": key, "title": f"sale {key}", "views": key} for key in range(2, 9
 
 
 class ForeignValues(seeded.Case):
+    off = seeded.DEFAULTS
+
     def fastpath(self, *arguments):
         self.world.fastpath.do(*(str(each).replace("@", self.name) for each in arguments))
 

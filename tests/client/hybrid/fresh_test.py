@@ -22,7 +22,7 @@ import served
 from fresh_reads import FRESH, NotFresh, answer, attempt, attempt_together, key_of, mapping, paused
 from pair import effort
 
-PLAIN = "protect = true\n"
+PLAIN = "protect = true\nfresh = false\n"
 DRAFTS = 'write_behind = { name = "name" }\nseed_drafts = true\n'
 JOIN = 'query = "SELECT g.id, p.price FROM public.$t g JOIN public.$t_prices p ON p.id = g.id"'
 HUGE = "repeat('x', 500000)"
@@ -221,10 +221,8 @@ class Log(fresh_reads.Case):
 
 class Settings(fresh_reads.Case):
     def test_the_rules_of_the_file(self) -> None:
-        ttl = 'ttl = { attribute = "ends" }\n'
         other = mapping("$t_other", PLAIN + 'into = "$t"').replace('"row{', '"other{')
-        for blocks, words in ((mapping(more="fresh = true"), "fresh needs protect = true"),
-                              (mapping(more=FRESH + ttl), "fresh excludes ttl"),
+        for blocks, words in ((mapping(more="fresh = true\nprotect = false"), "fresh needs protect = true"),
                               (mapping() + other, "another value of fresh")):
             self.configure(blocks)
             for command in ("check", "run"):
@@ -240,7 +238,7 @@ class Settings(fresh_reads.Case):
             self.sql("UPDATE $t SET price = 2")
             self.assert_fails("lag")
         self.assert_price(2)
-        self.assertIn("fresh reads and a TTL", self.world.fastpath.run("table", "update", self.name, "--ttl", "ends").stderr)
+        self.assertIn("takes no new TTL", self.world.fastpath.run("table", "update", self.name, "--ttl", "ends").stderr)
         unprotect = self.world.fastpath.run("table", "update", self.name, "--project", "--no-fresh")
         self.assertIn("must stay protected", unprotect.stderr)
         overwrite = self.world.fastpath.run("item", "update", self.name, "--key", '[1, "row1"]', "--set", "price=7")
@@ -258,14 +256,8 @@ class Settings(fresh_reads.Case):
 
     @effort.only_long
     def test_a_table_that_expires(self) -> None:
-        self.goods(table="$t_near")
         self.fastpath("table", "create", "$t", "--partition-key", "id:N", "--sort-key", "part:S", "--ttl", "ends")
-        self.goods()
-        self.configure(mapping() + mapping("$t_near"))
-        self.daemon.start()
-        self.assert_stopped("target", "--no-ttl")
-        self.fastpath("table", "update", "$t", "--no-ttl")
-        pair.eventually("the mapping runs", lambda: self.ask() == 200)
+        self.begin()
         self.assert_commit_is_read()
         self.edit(FRESH, PLAIN + 'ttl = { attribute = "ends" }\n')
         self.deploy()
@@ -348,10 +340,8 @@ class Outages(fresh_reads.Case):
         self.daemon.do("owed", "--wait", "--timeout", str(pair.PATIENCE_S))
         self.assertEqual(self.daemon.end(), 0)
         dropped = self.daemon.run("drop")
-        self.assertIn(f"`fastpath table update {self.name} --no-fresh`", dropped.stdout)
-        self.assertNotIn("_plain --no-fresh", dropped.stdout)
-        self.assertIsInstance(attempt(self.price), NotFresh)
-        self.fastpath("table", "update", "$t", "--no-fresh")
+        self.assertIn(f"ended fresh reads of {self.name}:", dropped.stdout)
+        self.assertNotIn(f"fresh reads of {self.name}_plain", dropped.stdout)
         self.assertEqual(set(attempt_together(self.reads()).values()), {77})
 
     def test_a_mirror_outlasts_the_daemon(self) -> None:

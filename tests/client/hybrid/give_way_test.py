@@ -18,7 +18,7 @@ class GiveWayTest(verifying.Case):
         self.sql(f"""ANALYZE {self.name};
             CREATE OR REPLACE FUNCTION gate(id int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS $$ BEGIN
             IF id = 900 THEN PERFORM pg_advisory_xact_lock_shared(1); END IF; RETURN id; END $$""")
-        return (f'[[mapping]]\nname = "{self.name}"\nkey = {{ id = "{{id}}" }}\n'
+        return (f'[[mapping]]\nname = "{self.name}"\nprotect = false\nkey = {{ id = "{{id}}" }}\n'
                 f'query = "SELECT t.id, t.n, t.note, gate(t.id) AS passed FROM public.{self.name} t"\n')
 
     def await_waiting(self, lock):

@@ -369,8 +369,9 @@ TEST_F(JoinRelevance, ARootNeedsNoQueryIfOnlyAnUnreadColumnHasChanged) {
 }
 
 TEST_F(JoinRelevance, EveryUpdateOfARootBringsBackAnItemThatCanBeGone) {
-  for (const char* const rules : {"", "protect = true\nttl = { attribute = 'until' }",
-                                  "protect = true\nttl = { attribute = 'until', column = 'id' }"}) {
+  for (const char* const rules :
+       {"protect = false", "protect = true\nttl = { attribute = 'until' }",
+        "protect = true\nttl = { attribute = 'until', column = 'id' }"}) {
     Follow(0, /*partitioned=*/false, rules);
     ASSERT_FALSE(HasFatalFailure());
     EXPECT_TRUE(Matters(TextRow({"1", "7", "a"})));

@@ -72,9 +72,9 @@ query = '''{self.query}
     def wait_until_live(self):
         pair.eventually("the mapping is live", lambda: self.daemon.said("mapping_live"))
 
-    def begin(self):
+    def begin(self, more=""):
         self.sql(TABLES)
-        self.run_pair()
+        self.run_pair(more=more)
         self.wait_until_live()
         self.equal()
 
@@ -187,7 +187,7 @@ query = '''{self.query}
                 RETURN total;
             END $$""")
         self.run_pair("SELECT o.id, {s}.counted(o.total), a.name FROM {s}.orders o JOIN {s}.accounts a ON a.id = o.account_id",
-                      more="protect = true\n[verify]\nrows_per_second = 0")
+                      more="protect = true\nfresh = false\n[verify]\nrows_per_second = 0")
         self.wait_until_live()
 
         def runs():
@@ -222,7 +222,7 @@ query = '''{self.query}
 
     def test_any_update_of_a_root_brings_an_unprotected_item_back(self):
         self.sql(TABLES + "; ALTER TABLE {s}.orders ADD seen int")
-        self.run_pair(more="[verify]\nrows_per_second = 0")
+        self.run_pair(more="protect = false\n[verify]\nrows_per_second = 0")
         self.wait_until_live()
         for seen, identity in enumerate(("DEFAULT", "DEFAULT", "FULL")):
             self.sql(f"ALTER TABLE {{s}}.orders REPLICA IDENTITY {identity}")
@@ -351,7 +351,7 @@ query = '''{self.query}
         self.assertEqual(self.daemon.log.read_text(encoding="utf-8").count("follows_stream"), 1)
 
     def test_verification(self):
-        self.begin()
+        self.begin("protect = false")
         self.verify(0)
         _world.fastpath.do("item", "delete", self.name, "--key", "1")
         _world.fastpath.do("item", "update", self.name, "--key", "2", "--set", 'account="x"')

@@ -20,6 +20,8 @@ NEW_KEY = "ALTER TABLE @ DROP CONSTRAINT @_pkey; {0} ALTER TABLE @ ADD PRIMARY K
 
 
 class Case(seeded.Case):
+    off = seeded.DEFAULTS
+
     def save(self, key, note="saved"):
         self.table.update_item(Key={"id": key}, AttributeUpdates={"note": {"Value": note}})
 

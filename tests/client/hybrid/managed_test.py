@@ -82,21 +82,9 @@ class Managed(fresh_reads.Case):
         self.assertEqual(got["Item"], {"id": {"N": "1"}, "name": {"S": "good 1"}, "price": {"N": "7"}})
         self.daemon.do("verify")
 
-    def test_a_later_secret_causes_a_warning(self):
-        self.goods(served.GOODS + ", known_hash text")
-        self.follow()
-        self.sql("ALTER TABLE $t ADD password text DEFAULT 'hidden', ADD token_count int")
-        self.assert_equal()
-        warnings = pair.eventually("status warns", lambda: self.status()["warnings"])
-        self.assertEqual(re.findall(r"new column .(\w+)", " ".join(warnings)), ["password"])
-        self.edit("[[mapping]]", "[[mapping]]\nleave_secrets = true")
-        self.assertEqual(self.wait(), 200)
-        self.assertEqual(set(json.loads(self.world.fastpath.items(self.name)[0])), {"id", "name", "price"})
-        pair.eventually("the warning ends", lambda: not self.status()["warnings"])
-
     def test_secrets_that_are_left_out(self) -> None:
         self.goods()
-        self.follow(served.mapping("$t", more="leave_secrets = true\nprotect = true"))
+        self.follow()
         copy = self.state()["copy"]
         for change in ("ADD api_token text DEFAULT 'hidden'", "ALTER api_token TYPE varchar(9)", "DROP api_token"):
             self.sql(f"ALTER TABLE $t {change}; UPDATE $t SET price = price + 1")

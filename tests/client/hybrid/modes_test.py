@@ -38,7 +38,7 @@ class ModesTest(unittest.TestCase):
         """Follows a table. @ stands for its name."""
         self.name, self.writers = name, []
         self.sql(sql)
-        self.mappings = ('[[mapping]]\nname = "@"\nfrom = "public.@"\nkey = { id = "{id}" }\n' + more).replace("@", name)
+        self.mappings = ('[[mapping]]\nname = "@"\nfrom = "public.@"\nkey = { id = "{id}" }\nprotect = false\n' + more).replace("@", name)
         self.daemon = self.world.daemon(name, self.mappings)
         self.addCleanup(self.world.end_daemons)
         self.daemon.start()
@@ -303,7 +303,7 @@ class ModesTest(unittest.TestCase):
         self.assertIsNone(self.psql("UPDATE @ SET draft = 'by hand', n = 0"))
 
     def test_a_new_shape_is_verified_switched_and_switched_back(self):
-        new = '[[mapping]]\nname = "shaped_v2"\nfrom = "public.shaped"\nkey = { id = "N#{id}" }\nattributes = { total = "n" }\n'
+        new = '[[mapping]]\nname = "shaped_v2"\nfrom = "public.shaped"\nkey = { id = "N#{id}" }\nattributes = { total = "n" }\nprotect = false\n'
         self.begin("shaped", "CREATE TABLE @ (id int PRIMARY KEY, n int); INSERT INTO @ VALUES (1, 1)", new)
         self.mode("fastpath-reads")
         self.load()

@@ -19,12 +19,12 @@ HOLD_GATE = "DO $$ BEGIN PERFORM pg_advisory_xact_lock(1); END $$"
 
 
 def query(name, sql):
-    return f'[[mapping]]\nname = "{name}"\nkey = {{ id = "{{id}}" }}\nquery = "{sql}"\n'
+    return f'[[mapping]]\nname = "{name}"\nkey = {{ id = "{{id}}" }}\nquery = "{sql}"\nprotect = false\n'
 
 
-def tenant(number, table=None):
+def tenant(number, table=None, protect="false"):
     return (f'[[mapping]]\nname = "t{number}"\nfrom = "{table or f"t{number}.goods"}"\ninto = "$t"\n'
-            f'key = {{ pk = "t{number}#{{id}}" }}\n')
+            f'key = {{ pk = "t{number}#{{id}}" }}\nprotect = {protect}\nfresh = false\n')
 
 
 class Neighbours(served.Case):
@@ -147,7 +147,7 @@ class Neighbours(served.Case):
         fastpath.do("key", "create", "pair", *rights("*"), "--out", key)
         for table in ("$t", "$t_near", "$t_new"):
             self.goods(table=table)
-        self.configure(served.mapping("$t") + served.mapping("$t_near"))
+        self.configure(served.mapping("$t") + served.mapping("$t_near", more="protect = false"))
         self.edit("[fastpath]", f'[fastpath]\nkey_file = "{key}"')
         self.daemon.start()
         self.await_all()
@@ -317,7 +317,7 @@ class Neighbours(served.Case):
         self.assert_refused("2001 mappings write the table")
         for side in "ab":
             self.sql(f"CREATE TABLE $t_{side} (id int PRIMARY KEY, {', '.join(f'{side}{i} int' for i in range(600))})")
-        self.configure("".join(tenant(side, f"public.$t_{side}") + "protect = true\n" for side in "ab"))
+        self.configure("".join(tenant(side, f"public.$t_{side}", protect="true") for side in "ab"))
         self.assertIn("cannot protect", self.daemon.run("check").stdout)
 
 

@@ -12,6 +12,7 @@ import functools
 import json
 import os
 import pathlib
+import re
 import shutil
 import signal
 import socket
@@ -118,6 +119,11 @@ class Postgres:
         return normal(json.loads(text, parse_float=decimal.Decimal, parse_int=decimal.Decimal))
 
 
+def turned_off(rules, *settings):
+    """The lines that turn these settings of a mapping off, unless its rules name them."""
+    return "".join(f"{name} = false\n" for name in settings if f"{name} =" not in rules)
+
+
 def normal(items):
     """A sorted text form, in which equal tables are equal."""
     return sorted(json.dumps(_plain(item), sort_keys=True) for item in items)
@@ -166,9 +172,9 @@ class Fastpath(Cluster):
         return json.loads(eventually("the cluster tells its status", lambda: self.run("--json", "cluster", "status").stdout))
 
     def items(self, table):
-        """All items. Also empty if the table does not exist yet."""
+        """All items, with bytes in base64. Also empty if the table does not exist yet."""
         done = self.run("export", "--quiet", table)
-        lines = done.stdout.splitlines() if done.returncode == 0 else []
+        lines = re.sub(r'(?<=[:,\[])b64"', '"', done.stdout).splitlines() if done.returncode == 0 else []
         return normal(json.loads(line, parse_float=decimal.Decimal, parse_int=decimal.Decimal) for line in lines)
 
 

@@ -96,7 +96,7 @@ TEST(PairConfig, EveryKeyIsTaken) {
   EXPECT_EQ(customers.schema, "odd.schema");
   EXPECT_EQ(customers.table, "a \"b\"");
   EXPECT_EQ(customers.into, "customers");
-  EXPECT_FALSE(customers.attributes || customers.ttl || customers.protect || customers.atomic);
+  EXPECT_FALSE(customers.attributes || customers.ttl || customers.atomic);
   EXPECT_THAT(customers.leave, ElementsAre("note"));
   ASSERT_EQ(customers.as.size(), 2u);
   EXPECT_EQ(customers.as[1].column, "created");
@@ -280,18 +280,30 @@ TEST(PairConfig, ANameFlowsOneWay) {
               HasSubstr("needs `from`"));
 }
 
-TEST(PairConfig, FreshNeedsProtectionWithoutExpiryInAllMappingsOfItsTable) {
-  const std::string fresh = "fresh = true\nprotect = true\n";
+// The settings of the second mapping of kWhole, after these lines.
+std::string SettingsAfter(const std::string& lines) {
+  const Mapping mapping = Parse(kWhole + lines).mappings.at(1);
+  std::string on;
+  for (const bool flag : {mapping.protect, mapping.fresh, mapping.seed_drafts,
+                          mapping.delete_ends_drafts, mapping.leave_secrets})
+    on += flag ? '1' : '0';
+  return on;
+}
+
+TEST(PairConfig, SafeSettingsAreOnUnlessTheFileChoosesOtherwise) {
+  EXPECT_EQ(SettingsAfter(""), "11111");
+  EXPECT_EQ(SettingsAfter("protect = false"), "00111");
+  EXPECT_EQ(SettingsAfter("fresh = false"), "10111");
+  EXPECT_EQ(SettingsAfter("shared_table = true"), "10111");
+  EXPECT_EQ(SettingsAfter("seed_drafts = false"), "11001");
+  EXPECT_EQ(SettingsAfter("delete_ends_drafts = false\nleave_secrets = false"), "11100");
+}
+
+TEST(PairConfig, FreshNeedsProtectionInAllMappingsOfItsTable) {
   const std::string second = "[[mapping]]\nname = 'b'\nfrom = 'b'\nkey = { id = '{id}' }\n";
-  const PairConfig config = Parse(kWhole + fresh);
-  ASSERT_EQ(config.mappings.size(), 2u);
-  EXPECT_EQ(config.mappings[0].FreshPair(), "");
-  EXPECT_EQ(config.mappings[1].FreshPair(), "shop_1");
-  EXPECT_THAT(ErrorOfLine("fresh = true"), HasSubstr("fresh needs protect"));
-  for (const char* ttl : {"ttl = { attribute = 'e', column = 'e' }", "ttl = { attribute = 'e' }"}) {
-    EXPECT_THAT(ErrorOfLine(fresh + ttl), HasSubstr("fresh excludes ttl"));
-  }
-  EXPECT_THAT(ErrorOfLine(fresh + second + "into = 'orders'\nprotect = true"),
+  EXPECT_EQ(Parse(kWhole).mappings.at(1).FreshPair(), "shop_1");
+  EXPECT_THAT(ErrorOfLine("fresh = true\nprotect = false"), HasSubstr("fresh needs protect"));
+  EXPECT_THAT(ErrorOfLine("fresh = true\n" + second + "into = 'orders'\nprotect = false"),
               HasSubstr("another value of fresh"));
 }
 
@@ -316,8 +328,9 @@ TEST(PairConfig, WrongKeysOfAnEntity) {
   EXPECT_THAT(ErrorOfLine("exists = 'id'"), HasSubstr("`exists` and `key` both have"));
   EXPECT_THAT(ErrorOfLine("exists = ''"), HasSubstr("a name has 1 to"));
   EXPECT_THAT(ErrorOfLine("ttl = { attribute = 'id' }"), HasSubstr("`ttl` and `key` both have"));
-  EXPECT_THAT(ErrorOfLine("delete_ends_drafts = true"), HasSubstr("needs seed_drafts"));
-  EXPECT_THAT(ErrorOfLine("write_behind = { d = 'd' }\nkeys_reused = true"),
+  EXPECT_THAT(ErrorOfLine("delete_ends_drafts = true\nseed_drafts = false"),
+              HasSubstr("needs seed_drafts"));
+  EXPECT_THAT(ErrorOfLine("write_behind = { d = 'd' }\nkeys_reused = true\nseed_drafts = false"),
               HasSubstr("keys_reused = true needs delete_ends_drafts"));
   EXPECT_THAT(ErrorOfLine("write_every_ms = 0"), HasSubstr("7:18: a whole number from 10 to"));
   EXPECT_THAT(ErrorOfLine("owed_limit_bytes = -1"), HasSubstr("a whole number from 1 to"));

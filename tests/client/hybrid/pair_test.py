@@ -146,7 +146,7 @@ class PairTest(unittest.TestCase):
         self.table()
         self.sql(f"""ALTER TABLE {self.name} ALTER note SET STORAGE EXTERNAL;
             INSERT INTO {self.name} SELECT i, 0, repeat(chr(64 + i), 5000) FROM generate_series(1, 20) i""")
-        self.run_pair()
+        self.run_pair(protect="false")
         for _ in range(5):  # Also while the rows are copied.
             self.sql(f"UPDATE {self.name} SET n = n + 1")
         self.equal()
@@ -266,7 +266,7 @@ class PairTest(unittest.TestCase):
 
     def test_a_new_column_with_a_default_reaches_old_rows(self):
         self.table(rows=50)
-        self.run_pair()
+        self.run_pair(protect="false")
         self.wait_until_live()
         self.equal()
         self.sql(f"ALTER TABLE {self.name} ADD colour text DEFAULT 'red'")
@@ -433,7 +433,7 @@ class PairTest(unittest.TestCase):
 
     def test_commands_that_copy_again_and_leave(self):
         self.table(rows=50)
-        self.run_pair()
+        self.run_pair(protect="false")
         self.wait_until_live()
         self.equal()
         _world.fastpath.do("item", "update", self.name, "--key", "1", "--set", "n=99")  # Behind the pair's back.

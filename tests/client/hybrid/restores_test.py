@@ -13,6 +13,8 @@ LIKE_A_ROW = {"id": 98, "title": "a program's item"}
 
 
 class Restores(seeded.Case):
+    off = seeded.DEFAULTS
+
     def fastpath(self, *arguments):
         self.world.fastpath.do(*(str(each).replace("@", self.name) for each in arguments))
 

@@ -1,14 +1,19 @@
 """A table with the drafts `views` and `note`, and its daemon."""
 
+import re
+
 import both_stores
 import drafts
 import pair
 
 BEHIND = 'write_behind = { views = "views", note = "note" }\nwrite_every_ms = 20\n'
 SEEDS = BEHIND + "seed_drafts = true\n"
+DEFAULTS = ("protect", "fresh", "seed_drafts", "delete_ends_drafts")
 
 
 class Case(drafts.Case):
+    off = ()  # The settings that are off in each mapping that does not name them.
+
     def make(self, name, rules=SEEDS, rows=3):
         """A table and its daemon, which is not started yet. @ stands for the table's name."""
         self.name = name
@@ -28,7 +33,12 @@ class Case(drafts.Case):
         return super().sql("SET fastpath.migration = on;\n" + text.replace("@", self.name))
 
     def edit_config(self, old, new):
-        self.daemon.config.write_text(self.daemon.config.read_text(encoding="utf-8").replace(old, new), encoding="utf-8")
+        text = re.sub(r"(?s)# off\n.*?# rest\n", "", self.daemon.config.read_text(encoding="utf-8"))
+        self.daemon.config.write_text(self.with_settings_off(text.replace(old, new)), encoding="utf-8")
+
+    def with_settings_off(self, text):
+        head, *blocks = text.split("[[mapping]]\n")
+        return head + "".join(f"[[mapping]]\n# off\n{pair.turned_off(block, *self.off)}# rest\n{block}" for block in blocks)
 
     def start(self):
         self.daemon.start()

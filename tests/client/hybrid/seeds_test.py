@@ -11,6 +11,8 @@ from seeded import BEHIND, SEEDS
 
 
 class Seeds(seeded.Case):
+    off = seeded.DEFAULTS
+
     def test_a_counter_goes_on_from_its_column_and_nothing_is_written_back(self):
         self.begin("counted", rows=600)
         self.assert_equal_stores()
@@ -34,16 +36,12 @@ class Seeds(seeded.Case):
 
     def test_asking_later_seeds_only_absent_drafts(self):
         self.begin("later", BEHIND)
-        checked = self.daemon.run("check")
-        self.assertEqual(checked.returncode, 0, checked.stdout)
-        self.assertIn("add seed_drafts = true", checked.stdout)
         self.assertNotIn("views", self.item(1))
         self.update(2, "SET #v = :v", v=7)
         self.drain()
         self.daemon.end()
         self.sql("UPDATE @ SET views = 8 WHERE id = 2")
         self.edit_config(BEHIND, SEEDS)
-        self.assertNotIn("seed_drafts", self.daemon.run("check").stdout)
         self.start()
         self.assertEqual([self.item(key)["views"] for key in (1, 2, 3)], [5000, 7, 5000])
 

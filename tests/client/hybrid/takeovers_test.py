@@ -9,7 +9,7 @@ import fresh_reads
 import pair
 import served
 
-PLAIN = fresh_reads.mapping(more="")
+PLAIN = fresh_reads.mapping(more="protect = false\n")
 FRESH = fresh_reads.mapping(more=fresh_reads.FRESH + 'write_behind = { name = "name" }')
 
 
@@ -106,11 +106,12 @@ class Files(Case):
     def test_a_second_service_of_the_database(self):
         self.goods()
         self.goods(table="$t_bills")
-        self.lead(self.place("shop", fresh_reads.mapping(more='write_behind = { name = "name" }')))
+        self.lead(self.place("shop", fresh_reads.mapping(more='protect = false\nwrite_behind = { name = "name" }')))
         billing = self.place("billing", fresh_reads.mapping("$t_bills"))
         billing.start()
         self.stays_out(billing)
-        sharing = self.world.daemon("sharing", self.named(fresh_reads.mapping("$t_bills", 'into = "$t"\nshared_table = true')))
+        rules = 'into = "$t"\nshared_table = true\nprotect = false\nattributes = { total = "price" }'
+        sharing = self.world.daemon("sharing", self.named(fresh_reads.mapping("$t_bills", rules)))
         sharing.start()
         self.assertEqual(sharing.process.wait(pair.PATIENCE_S), 1)
         self.assertTrue(sharing.said("has drafts of the pair"))
@@ -143,8 +144,8 @@ class Files(Case):
         self.sql("CREATE TABLE $t_bills (LIKE $t INCLUDING ALL); INSERT INTO $t_bills VALUES (7, 'bill', 7)")
         shop = self.lead(self.place("shop", PLAIN))
         into, words = 'into = "$t"', f"can overwrite the items of the pair {self.name} "
-        same_name = fresh_reads.mapping("$t", "shared_table = true", 'from = "$t_bills"')
-        for mappings in (same_name, fresh_reads.mapping("$t_bills", into)):
+        same_name = fresh_reads.mapping("$t", "protect = false\nshared_table = true", 'from = "$t_bills"')
+        for mappings in (same_name, fresh_reads.mapping("$t_bills", f"protect = false\n{into}")):
             billing = self.world.daemon("billing", self.named(mappings))
             self.assertIn(words, billing.run("check").stdout)
             billing.start()
@@ -171,7 +172,7 @@ class Files(Case):
         self.goods()
         self.sql("CREATE TABLE $t_bills (LIKE $t INCLUDING ALL); INSERT INTO $t_bills VALUES (1, 'bill', 7)")
         into, words = 'into = "$t"', f"can overwrite the items of the pair {self.name} "
-        bills, late = fresh_reads.mapping("$t_bills", into), fresh_reads.mapping("$t_late", into)
+        bills, late = (fresh_reads.mapping(name, f"protect = false\n{into}") for name in ("$t_bills", "$t_late"))
         apart = bills.replace("row{", "bill{")
         billing = self.world.daemon("growing", self.named(apart + late))
         billing.start()
@@ -182,7 +183,7 @@ class Files(Case):
         billing.end()
         self.change(billing, apart + late, bills)
         self.assertIn(words, billing.run("check").stdout)
-        self.change(billing, into, f"{into}\nshared_table = true\n{fresh_reads.FRESH}")
+        self.change(billing, "protect = false", f"shared_table = true\n{fresh_reads.FRESH}")
         self.assertIn("fresh reads can have only one", billing.run("check").stdout)
 
     def test_rollouts_and_rollbacks(self):
@@ -222,7 +223,7 @@ class Files(Case):
     def test_a_harmless_rollback_does_not_wait_and_its_successor_may_return(self) -> None:
         self.goods()
         self.goods(table="$t_bills")
-        wider = FRESH + fresh_reads.mapping("$t_bills", more="")
+        wider = FRESH + fresh_reads.mapping("$t_bills", more="protect = false")
         self.lead(self.place("1", FRESH)).end()
         new, old = self.lead(self.place("2", wider)), self.place("3", FRESH)
         old.start("--rollback-after=3600")

@@ -52,7 +52,7 @@ class RoundsTest(verifying.Case):
         self.make_table(10)
         self.follow()
         self.damage(3)
-        self.restart(QUICK, self.mapping() + "protect = true\n")
+        self.restart(QUICK, self.mapping().replace("protect = false", "protect = true\nfresh = false"))
         pair.eventually("the repair is logged", lambda: self.daemon.said("items_repaired"))
         self.world.wait_until_equal(self.name)
 

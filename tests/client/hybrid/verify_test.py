@@ -23,7 +23,7 @@ KILLS = int(os.environ.get("FASTPATH_KILLS", pair.effort.amount(2, 5)))
 
 
 def mapping(name):
-    return f'[[mapping]]\nname = "{name}"\nfrom = "public.{name}"\nkey = {{ id = "{{id}}" }}\n'
+    return f'[[mapping]]\nname = "{name}"\nfrom = "public.{name}"\nkey = {{ id = "{{id}}" }}\nprotect = false\n'
 
 
 @contextlib.contextmanager

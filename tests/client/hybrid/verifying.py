@@ -31,7 +31,7 @@ class Case(unittest.TestCase):
 
     def mapping(self, name=None):
         name = name or self.name
-        return f'[[mapping]]\nname = "{name}"\nfrom = "public.{name}"\nkey = {{ id = "{{id}}" }}\n'
+        return f'[[mapping]]\nname = "{name}"\nfrom = "public.{name}"\nkey = {{ id = "{{id}}" }}\nprotect = false\n'
 
     def configure(self, mappings=None, verify="rows_per_second = 0"):
         """Ends the daemon, and writes its file anew."""

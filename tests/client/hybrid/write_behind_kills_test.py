@@ -45,6 +45,8 @@ write_behind = { a = "a", b = "b" }
 write_every_ms = 100
 ttl = { attribute = "expires" }
 exists = "stored"
+protect = false
+seed_drafts = false
 """
 
 

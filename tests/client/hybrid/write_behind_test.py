@@ -18,7 +18,8 @@ DRAFTS = 'write_behind = { draft = "body", cursor = "place" }\n'
 
 
 def mapping(table, rules=DRAFTS, key="{id}"):
-    return f'[[mapping]]\nname = "{table}"\nfrom = "{table}"\nkey = {{ id = "{key}" }}\nwrite_every_ms = 50\n{rules}\n'
+    off = pair.turned_off(rules, "protect", "fresh", "seed_drafts")
+    return f'[[mapping]]\nname = "{table}"\nfrom = "{table}"\nkey = {{ id = "{key}" }}\nwrite_every_ms = 50\n{off}{rules}\n'
 
 
 class WriteBehind(drafts.Case):

@@ -3,6 +3,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/mapping/suggest.h"
+#include "client/hybrid/rows/choices.h"
 #include "client/hybrid/rows/key.h"
 #include "client/hybrid/state/records.h"
 #include "client/monitoring/families.h"
@@ -88,6 +89,10 @@ Done EntityTypes::Bind(EntityType& type, Mode mode, std::optional<Postgres>& pos
 
 Done EntityTypes::Open() {
   if (Done chosen = Choose(); !chosen.ok()) return chosen;
+  const absl::StatusOr<Choices> open =
+      OpenChoices(stores_.fastpath, stores_.postgres, stores_.config);
+  if (!open.ok()) return ErrorOf(open.status());
+  if (!open->empty()) return Error{ErrorClass::kInvalid, std::string(RefusalOf(*open).message())};
   const std::string& pair = stores_.config.postgres.slot;
   const absl::StatusOr<Modes> modes = ReadModes(stores_.fastpath, pair);
   if (!modes.ok()) return ErrorOf(modes.status());

@@ -100,7 +100,7 @@ class Daemon(pair.Daemon):
             return {name: (answer.status, answer.read().decode()) for name, answer in answers.items()}
 
     def _write_file(self):
-        mappings = "".join(f'[[mapping]]\nname = "{each.name}"\ninto = "{self._table(each.name)}"\n{each.rules}\n'
+        mappings = "".join(f'[[mapping]]\nname = "{each.name}"\ninto = "{self._table(each.name)}"\nprotect = false\n{each.rules}\n'
                            for each in (MAPPINGS if self._old else (*MAPPINGS, NOTES)))
         verify = "" if self._old else "[verify]\nrows_per_second = 0\n"
         self.config.write_text(f"""

@@ -90,7 +90,7 @@ class Seed:
 
     def write_config(self, names):
         self.daemon.config.write_text(self.head + "".join(
-            f'[[mapping]]\nname = "{name}"\ninto = "{self.name}"\nkey = {{ pk = "{name}#{{shop}}", sk = "#{{id}}" }}\n'
+            f'[[mapping]]\nname = "{name}"\ninto = "{self.name}"\nkey = {{ pk = "{name}#{{shop}}", sk = "n{{id}}" }}\nprotect = false\n'
             f"query = {json.dumps(query.sql)}\n" + (f'time_zone = "{self.zone}"\n' if name in self.zoned else "")
             for name, query in self.queries.items() if name in names), encoding="utf-8")
 

@@ -41,21 +41,27 @@ from = "public.{name}"
 key = {{ id = "{{id}}" }}
 row_version = "version"
 exists = "has_row"
+protect = false
+seed_drafts = false
 """ + ("" if name in PLAIN else 'write_behind = { draft = "draft" }') for name in (*PLAIN, "moving", "missed")) + """
 [[mapping]]
 name = "shaped_v2"
 from = "public.shaped"
 key = { name = "NOTE#{id}" }
 attributes = { heading = "title", edition = "version" }
+protect = false
 row_version = "version"
 [[mapping]]
 name = "lines"
 from = "public.lines"
 key = { owner = "{owner}", line = "LINE#{n}" }
+protect = false
 [[mapping]]
 name = "profiles"
 from = "public.profiles"
 key = { PK = "USER#{id}", SK = "PROFILE" }
+protect = false
+seed_drafts = false
 row_version = "version"
 write_behind = { draft = "draft" }
 [[mapping]]
@@ -99,7 +105,7 @@ class Servers:
     def __init__(self, world):
         self.world, self.standby = world, None
         world.postgres.run(of_manual("sql") + TABLES)
-        mappings = of_manual("toml") + MAPPINGS
+        mappings = of_manual("toml") + "protect = false\nseed_drafts = false\n" + MAPPINGS
         self.daemon = world.daemon("repository", mappings)
         self.daemon.start()
         pair.eventually("all mappings are copied",

@@ -1,0 +1,298 @@
+"""A mapping that names only its table and key is safe, and a default never switches a running one.
+
+With FASTPATH_LAST_RELEASE, the earlier pairs run that release's program. Otherwise today's program writes their records.
+"""
+
+import json
+import os
+import pathlib
+import re
+import subprocess
+
+import botocore.exceptions
+
+import drafts
+import fresh_reads
+import pair
+import seeded
+
+RELEASE = os.environ.get("FASTPATH_LAST_RELEASE")
+DRAFTS = 'write_behind = { views = "views" }\nwrite_every_ms = 20\n'
+KEY = 'key = { id = "{id}" }'
+ALL_OFF = "protect = false\nseed_drafts = false\nleave_secrets = false\n"
+
+
+def lines_in(text):
+    """The settings that a refusal prints, as a user would paste them."""
+    return re.findall(r"^\s+(\w+ = \w+  # .*)$", text, re.M)
+
+
+def names_in(text):
+    return [line.split()[0] for line in lines_in(text)]
+
+
+class Case(seeded.Case):
+    def add(self, *lines):
+        with self.daemon.config.open("a", encoding="utf-8") as file:
+            print("", *lines, sep="\n", file=file)
+
+    def read(self, key):
+        return fresh_reads.answer(lambda: self.item(key))
+
+    def stored(self):
+        return " ".join(self.world.fastpath.items(self.name))
+
+    def described(self):
+        return json.loads(self.world.fastpath.fastpath("--json", "table", "describe", self.name))
+
+    def assert_protected(self):
+        with self.assertRaisesRegex(botocore.exceptions.ClientError, "ValidationException"):
+            self.update(1, "SET title = :t, #v = :v", t="mine", v=1)
+
+    def refusal(self):
+        """`check` and `run` refuse with the same lines. Returns the output of `check`."""
+        checked = self.daemon.run("check")
+        self.assertEqual(checked.returncode, 1, checked.stdout + checked.stderr)
+        self.daemon.log.write_text("", encoding="utf-8")
+        self.daemon.start()
+        self.assertEqual(self.daemon.process.wait(pair.PATIENCE_S), 1)
+        self.assertEqual(lines_in(self.daemon.log.read_text(encoding="utf-8")), lines_in(checked.stdout))
+        return checked.stdout
+
+    def assert_nothing_made(self):
+        self.assertEqual(self.sql("SELECT count(*) FROM pg_replication_slots"), "0")
+        self.assertNotEqual(self.world.fastpath.run("table", "describe", self.name).returncode, 0)
+
+
+class NewMappings(Case):
+    def init(self, *options):
+        url = f"host=127.0.0.1 port={self.world.postgres.port} dbname=postgres user=pair"
+        self.daemon.config.write_bytes(subprocess.check_output(
+            [pair.BIN / "fastpath-pair", "init", url, "--tables", self.name, "--slot", self.name, *options,
+             "--endpoints", f"127.0.0.1:{self.world.fastpath.port}", "--listen", f"127.0.0.1:{pair.free_ports(1)}"]))
+
+    def test_consistent_reads_see_each_commit_with_the_file_of_init(self):
+        self.make("plain")
+        self.init()
+        self.start()
+        for count in range(20):
+            self.sql(f"UPDATE @ SET views = {count} WHERE id = 1")
+            self.assertEqual(self.read(1)["views"], count)
+        self.assertEqual(self.daemon.end(), 0)
+        self.assertEqual(fresh_reads.attempt(lambda: self.item(1)).reason, "no_daemon")
+
+    def test_reads_need_no_daemon_after_init_without_fresh(self):
+        self.make("unfresh")
+        self.init("--no-fresh")
+        self.start()
+        self.assertEqual(self.daemon.end(), 0)
+        self.assertEqual(self.item(1)["title"], "first")
+        self.assert_protected()
+
+    def test_a_write_of_a_mapped_attribute_is_refused(self):
+        self.begin("guarded", "")
+        self.assert_protected()
+
+    def test_a_draft_starts_from_its_column(self):
+        self.begin("counted", DRAFTS)
+        self.update(1, "ADD #v :one", one=1)
+        self.drain()
+        self.assertEqual(self.sql("SELECT views FROM @ WHERE id = 1"), "5001")
+
+    def test_a_deleted_rows_draft_does_not_reach_the_next_row(self):
+        self.begin("reused", DRAFTS)
+        self.assertEqual(self.daemon.end(), 0)
+        self.update(1, "SET #v = :v", v=77)
+        self.sql("DELETE FROM @ WHERE id = 1")
+        self.start()
+        self.sql("INSERT INTO @ VALUES (1, 'second', 0)")
+        self.wait()
+        self.drain()
+        self.assertEqual((self.sql("SELECT views FROM @ WHERE id = 1"), self.read(1)["views"]), ("0", 0))
+
+    def test_secrets_stay_out_also_later_ones(self):
+        self.make("logins", "")
+        self.sql("ALTER TABLE @ ADD password_hash text DEFAULT 'HIDDEN', ADD token_count int DEFAULT 4")
+        self.assertIn("named like secrets: password_hash\n", self.daemon.run("check").stdout)
+        self.start()
+        self.sql("ALTER TABLE @ ADD api_key text; UPDATE @ SET api_key = 'HIDDEN'")
+        self.wait()
+        self.assertEqual(self.read(1), {"id": 1, "title": "first", "views": 5000, "token_count": 4})
+        self.add("leave_secrets = false")
+        pair.eventually("the secrets are copied", lambda: self.stored().count("HIDDEN") == 6)
+
+    def test_a_query_gets_only_the_secrets_that_it_names(self):
+        self.make("joined", "")
+        self.sql("ALTER TABLE @ ADD password_hash text DEFAULT 'HIDDEN', ADD salt text DEFAULT 'named'")
+        self.edit_config('from = "joined"', 'query = "SELECT j.id, to_jsonb(j) AS whole FROM joined j"')
+        self.assertIn("(password_hash, salt)", self.refusal())
+        self.edit_config("j.id, to_jsonb(j) AS whole FROM joined j", "j.*, j.salt AS own_salt FROM joined j WHERE password_hash <> ''")
+        self.start()
+        self.assertEqual(self.read(1), {"id": 1, "title": "first", "views": 5000, "own_salt": "named"})
+        self.add("leave_secrets = false")
+        pair.eventually("the secrets are copied", lambda: self.stored().count("HIDDEN") == 3)
+
+    def test_fastpath_cannot_be_the_only_store_of_items_without_their_secrets(self):
+        self.make("moving", "")
+        self.sql("ALTER TABLE @ ADD password_hash text DEFAULT 'HIDDEN'")
+        self.start()
+        self.daemon.do("mode", "moving", "fastpath-reads")
+        self.daemon.do("mode", "moving", "fastpath", "--compared-reads", "0")
+        refused = self.daemon.run("mode", "moving", "fastpath-only", "--confirm", "moving")
+        self.assertEqual(refused.returncode, 1)
+        self.assertIn("(password_hash)", refused.stderr)
+
+    def test_load_and_drop_leave_no_table_that_awaits_a_daemon(self):
+        self.make("passing", "")
+        self.daemon.do("load")
+        self.assertEqual(self.item(1)["title"], "first")
+        self.assert_protected()
+        for _ in range(2):
+            self.start()
+            self.assertEqual(self.described()["fresh_pair"], "passing")
+            self.assertEqual(self.daemon.end(), 0)
+            self.daemon.do("drop")
+            self.assertEqual(self.item(1)["title"], "first")
+
+    def test_a_mapping_with_ttl_chooses_fresh(self):
+        self.make("expiring", 'ttl = { attribute = "expires", column = "views" }')
+        self.sql("UPDATE @ SET views = 4000000000")
+        refusal = self.refusal()
+        self.assertEqual(names_in(refusal), ["fresh"])
+        self.assert_nothing_made()
+        self.add(*lines_in(refusal))
+        self.start()
+        self.assertEqual(self.described()["fresh_pair"], "expiring")
+        self.sql("UPDATE @ SET title = 'next'; UPDATE @ SET views = extract(epoch FROM now())::int - 5 WHERE id = 2")
+        self.assertEqual((self.read(1)["title"], self.read(2)), ("next", None))
+
+    def test_a_running_fresh_mapping_goes_on_while_its_new_ttl_waits(self):
+        self.begin("later_ttl", "")
+        self.add('ttl = { attribute = "expires" }', "fresh = true")
+        pair.eventually("the file is refused", lambda: self.daemon.said("which a fresh table does not take"))
+        self.assertEqual(self.read(1)["title"], "first")
+        self.edit_config("fresh = true", "fresh = false")
+        pair.eventually("the table has its TTL", lambda: "expires" in json.dumps(self.described()))
+        self.edit_config("fresh = false", "fresh = true")
+        pair.eventually("the table is fresh", lambda: "fresh_pair" in self.described())
+
+    def test_a_table_that_may_have_other_items_chooses(self):
+        self.make("single", "")
+        self.edit_config(KEY, 'key = { PK = "USER#{id}", SK = "PROFILE" }')
+        self.assertEqual(names_in(self.refusal()), ["protect", "fresh"])
+        self.assertEqual(self.daemon.run("load").returncode, 1)
+        self.assert_nothing_made()
+        self.add("protect = false")
+        self.start()
+        self.assertEqual(self.daemon.end(), 0)
+        order = {"PK": "USER#1", "SK": "ORDER#1", "title": "mine"}
+        self.table.put_item(Item=order)
+        self.assertEqual(self.table.get_item(Key={"PK": "USER#1", "SK": "ORDER#1"}, ConsistentRead=True)["Item"], order)
+
+    def test_a_table_that_programs_have_filled_chooses(self):
+        self.make("filled", "")
+        self.world.fastpath.do("table", "create", "filled", "--partition-key", "id:N")
+        self.daemon.do("check")
+        self.table.put_item(Item={"id": 99, "own": 1})
+        self.assertEqual(names_in(self.refusal()), ["protect", "fresh"])
+        self.assertNotIn("fresh_pair", self.described())
+
+    def test_slips_in_a_key_are_refused(self):
+        self.make("slips", "protect = true\nfresh = true\n")
+        text = self.daemon.config.read_text(encoding="utf-8")
+        for key, words in (('id = "${id}"', '"$" before'), ('id = "USER#${id}"', '"$" before'), ('id = "#{id}"', '"#" before'),
+                           ('id = "{id} "', "a space"), ('id = "{id}", at = "{{title}}"', "doubled braces"),
+                           ('by = "title", id = "{id}"', "as {title}"), ('by = "T#:title", id = "{id}"', "as {title}")):
+            with self.subTest(key):
+                self.daemon.config.write_text(text.replace(KEY, f"key = {{ {key} }}"), encoding="utf-8")
+                self.assertIn(words, self.refusal())
+        self.assert_nothing_made()
+        self.edit_config('"T#:title"', '{ columns = "title", as = "string" }')
+        self.start()
+        self.assertIn('"by": "title"', self.stored())
+
+
+class RunningMappings(Case):
+    def run_earlier(self, name, rules, on="", secret=True):
+        """Runs a mapping that had none of the defaults but those of `on`, and stops it."""
+        self.make(name, rules + on)
+        self.sql(f"ALTER TABLE @ ADD {'password_hash' if secret else 'password_tries'} {'text' if secret else 'int'} DEFAULT 7")
+        text = self.daemon.config.read_text(encoding="utf-8")
+        if RELEASE:
+            self.daemon.programs = pathlib.Path(RELEASE)
+        else:
+            self.add(*(line for line in [*ALL_OFF.splitlines(), "fresh = false", "delete_ends_drafts = false"] if line.split()[0] not in on))
+        self.start()
+        self.assertEqual(self.daemon.end(), 0)
+        self.daemon.programs = pair.BIN
+        self.daemon.config.write_text(text, encoding="utf-8")
+        key = json.dumps(f"{name}/mapping/{name}")
+        facts = [each for each in self.record()["facts"] if not each.startswith("off=")]
+        self.world.fastpath.do("item", "update", "fastpath_pair", "--key", key, "--set", f"facts={json.dumps(facts)}")
+
+    def record(self):
+        return json.loads(self.world.fastpath.fastpath("--json", "item", "get", "fastpath_pair", "--key",
+                                                       json.dumps(f"{self.name}/mapping/{self.name}")))["item"]
+
+    def test_an_upgrade_switches_nothing(self):
+        self.run_earlier("upgraded", DRAFTS)
+        before = (self.stored(), self.described(), self.record())
+        refusal = self.refusal()
+        self.assertEqual(names_in(refusal), ["protect", "fresh", "seed_drafts", "delete_ends_drafts", "leave_secrets"])
+        for command in (["verify", "--repair"], ["verify"], ["backfill", "upgraded"], ["owed", "--write"]):
+            self.assertEqual(lines_in(self.daemon.run(*command).stderr), lines_in(refusal), command)
+        self.assertIn("protect = false", self.daemon.run("status").stdout)
+        self.assertEqual((self.stored(), self.described(), self.record()), before)
+        self.add(*lines_in(refusal))
+        if RELEASE:
+            subprocess.run([pathlib.Path(RELEASE) / "fastpath-pair", "check", "--config", self.daemon.config], check=True, capture_output=True)
+        self.daemon.do("check")
+        self.start()
+        self.assertEqual((self.stored(), self.record()["run"]), (before[0], before[2]["run"]))
+        self.update(1, "SET title = :t REMOVE #v", t="mine")
+        self.assertNotIn("fresh_pair", self.described())
+
+    def test_only_settings_that_would_change_something_are_asked_for(self):
+        self.run_earlier("partly", DRAFTS, on="protect = true\nseed_drafts = true\n", secret=False)
+        self.assertEqual(names_in(self.refusal()), ["fresh", "delete_ends_drafts"])
+
+    def test_a_safe_mapping_goes_on_without_a_copy_and_leaves_later_secrets(self):
+        self.run_earlier("safe", "", on="protect = true\nfresh = true\n", secret=False)
+        run = self.record()["run"]
+        self.daemon.do("check")
+        self.start()
+        self.sql("ALTER TABLE @ ADD secret text; UPDATE @ SET secret = 'HIDDEN', title = 'next'")
+        self.assertEqual(self.read(1), {"id": 1, "title": "next", "views": 5000, "password_tries": 7})
+        self.assertEqual(self.record()["run"], run)
+
+    def test_a_slip_in_an_edit_changes_no_key(self):
+        self.make("priced", "protect = true\nfresh = true\n")
+        self.start()
+        self.edit_config(KEY, 'key = { id = "${id}" }')
+        pair.eventually("the file is refused", lambda: self.daemon.said("is not in use"))
+        self.assertEqual(self.read(1)["title"], "first")
+
+    def test_a_removed_line_switches_nothing_and_true_does(self):
+        self.begin("edited", "protect = false\n")
+        self.edit_config("protect = false", "")
+        pair.eventually("the file is refused", lambda: self.daemon.said("a default never switches"))
+        self.update(1, "SET #v = :v", v=5000)
+        self.add("protect = true", "fresh = true")
+        pair.eventually("the table is fresh", lambda: "fresh_pair" in self.described())
+        self.wait()
+        self.assertEqual(self.daemon.end(), 0)
+        self.edit_config("protect = true\nfresh = true", "")
+        self.start()
+        self.assert_protected()
+
+    def test_check_fails_while_it_cannot_ask_about_a_running_pair(self):
+        self.begin("unasked", "")
+        self.assertEqual(self.daemon.end(), 0)
+        self.edit_config(f'"127.0.0.1:{self.world.fastpath.port}"', f'"127.0.0.1:{pair.free_ports(1)}"')
+        checked = self.daemon.run("check")
+        self.assertEqual(checked.returncode, 1)
+        self.assertIn("whether a default would switch a running mapping", checked.stdout)
+
+
+if __name__ == "__main__":
+    drafts.main()
