@@ -373,9 +373,10 @@ absl::Status FinishAsHolder(Setup setup, const FinishOptions& options, Table sou
   const bool read_only = options.set_read_only != nullptr;
   if (status.ok() && plan.closes_stream &&
       !ReopenSourceStream(setup, source, lease.state(), plan.view, read_only)) {
-    setup.note(source.Shown() +
-               " is not watched, so a later write to it is lost unseen. Repeat `finish` before you "
-               "start the writers");
+    status = absl::UnknownError(
+        source.Shown() +
+        " is not watched, so a later write to it would be lost unseen. Repeat `finish` before you "
+        "start the writers");
   } else if (status.ok() && !read_only) {
     setup.note(absl::StrCat(
         source.Shown(),

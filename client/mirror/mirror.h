@@ -93,9 +93,11 @@ struct Forecast {
 // check that it could switch the mode.
 absl::StatusOr<Forecast> Rehearse(const Setup& setup, const FinishOptions& options);
 
-// Turns a finished mirror. It uses `set_read_only` only if Finish has. Late writes to the source
-// stay a trouble until a verification finds no difference.
-absl::Status Reverse(const Setup& setup, const SetReadOnly& set_read_only);
+// Turns a finished mirror. It uses `set_read_only` only if Finish has. Without `overwrite_late` it
+// refuses if the source has late writes, or cannot be asked for them now. They stay a trouble until
+// a verification finds no difference.
+absl::Status Reverse(const Setup& setup, const SetReadOnly& set_read_only,
+                     bool overwrite_late = false);
 
 // Forgets a mirror that does not run. It changes neither table.
 absl::Status Drop(const Setup& setup);

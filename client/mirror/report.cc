@@ -33,7 +33,9 @@ std::string TroubleOfLateWrites(const State& state) {
       *state.late_keys.begin(),
       ", and were not copied. Stop that writer, and repeat its writes in the new table. Then ",
       state.checkpoint.phase == Phase::kFinished
-          ? "`mirror drop`, or `mirror reverse` and a `mirror verify` without differences,"
+          ? "`mirror drop`, or `mirror reverse --overwrite-late-writes` and a `mirror verify` "
+            "without "
+            "differences,"
           : "a `mirror verify` without differences",
       " ends this report. The list of these items is then lost");
 }

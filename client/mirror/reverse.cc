@@ -9,10 +9,28 @@
 namespace fastpath::client::mirror {
 namespace {
 
+absl::Status CheckNoLateKeys(const State& state) {
+  if (state.late_keys.empty()) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(
+      "at least ", state.late_keys.size(),
+      " of the items were written at the old source after `finish`, such as ",
+      *state.late_keys.begin(),
+      ", and the reversed mirror may overwrite or delete them. `mirror status` lists them. Stop "
+      "that writer, repeat its writes in the new table, and then add --overwrite-late-writes"));
+}
+
 // Returns why a late write could have escaped, or an empty text.
-absl::StatusOr<std::string> CheckLateWrites(const Setup& setup, State state) {
+absl::StatusOr<std::string> CheckLateWrites(const Setup& setup, State state, bool overwrite) {
   const absl::Status looked = FindLateWrites(setup, state);
   if (absl::IsCancelled(looked)) return looked;
+  if (absl::Status none = CheckNoLateKeys(state); !none.ok() && !overwrite) return none;
+  // Unless the records are gone, another try can find them.
+  if (!looked.ok() && !absl::IsDataLoss(looked) && !overwrite) {
+    return absl::Status(
+        looked.code(),
+        absl::StrCat("cannot look for writes at the old source since `finish`: ", looked.message(),
+                     ". To go on without that, add --overwrite-late-writes"));
+  }
   if (!looked.ok()) return std::string(looked.message());
   if (state.source_watch.stream.empty()) return "no stream of the old source was watched";
   return state.HasBlindTime() ? kBlindTime : "";
@@ -50,16 +68,14 @@ void NoteNextSteps(const Setup& setup, const State& turned) {
   setup.note(
       "the old source's stream will get the mirror's writes: remove its handlers, in all regions, "
       "before `mirror run`");
-  setup.note(turned.late_keys.empty()
-                 ? "start `mirror run` with the same options as before. It may overwrite or delete "
-                   "any item that another program has written to the old source since `finish`"
-                 : "do not start `mirror run` yet: the old source was written after `finish`, and "
-                   "it may overwrite or delete those items. `mirror status` lists them");
+  setup.note(
+      "start `mirror run` with the same options as before. It may overwrite or delete any item "
+      "that another program writes to the old source");
 }
 
 }  // namespace
 
-absl::Status Reverse(const Setup& setup, const SetReadOnly& set_read_only) {
+absl::Status Reverse(const Setup& setup, const SetReadOnly& set_read_only, bool overwrite_late) {
   const StateItem item(FirstTarget(setup));
   const absl::StatusOr<State> known = item.Read();
   if (!known.ok()) return known.status();
@@ -73,7 +89,7 @@ absl::Status Reverse(const Setup& setup, const SetReadOnly& set_read_only) {
   };
   absl::Status status = check(*known);
   if (!status.ok()) return status;
-  const absl::StatusOr<std::string> unwatched = CheckLateWrites(setup, *known);
+  const absl::StatusOr<std::string> unwatched = CheckLateWrites(setup, *known, overwrite_late);
   if (!unwatched.ok()) return unwatched.status();
   if (known->made_read_only) {
     status = set_read_only(known->reversed() ? setup.to_table : setup.from_table,
@@ -82,6 +98,7 @@ absl::Status Reverse(const Setup& setup, const SetReadOnly& set_read_only) {
   if (!status.ok()) return status;
   const auto turn = [&](State& state) {
     absl::Status finished = check(state);
+    if (finished.ok() && !overwrite_late) finished = CheckNoLateKeys(state);
     if (finished.ok()) TurnState(*unwatched, state);
     return finished;
   };

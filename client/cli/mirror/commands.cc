@@ -80,7 +80,8 @@ interruption it resumes on the same host.)";
 
 constexpr char kMirrorReverseFooter[] =
     R"(`mirror run` then brings the changes since `finish` to the old source, whose stream and handlers
-see them as writes. It may overwrite or delete any item that was written there after `finish`.
+see them as writes. It could overwrite an item that was written there after `finish`, so this
+command refuses if it finds one. It needs the --from-* options for that.
 After `finish --read-only`, --endpoints must name the old source's cluster.)";
 
 struct MirrorArguments {
@@ -91,6 +92,7 @@ struct MirrorArguments {
   mirror::RunOptions run;
   bool repair = false, close_stream = false, read_only = false, trust_target = false, quiet = false;
   bool trust_stream = false, dry_run = false, strict = false, remove_extra = false;
+  bool overwrite_late = false;
 };
 
 struct MirrorCall {
@@ -250,7 +252,10 @@ Exit FinishMirror(const MirrorCall& call) {
 }
 
 Exit ReverseMirror(const MirrorCall& call) {
-  return EndMirrorCall(call, mirror::Reverse(call.setup, ReadOnlySwitch(call.context)), "reversed");
+  return EndMirrorCall(
+      call,
+      mirror::Reverse(call.setup, ReadOnlySwitch(call.context), call.arguments.overwrite_late),
+      "reversed");
 }
 
 Exit DropMirror(const MirrorCall& call) {
@@ -345,10 +350,8 @@ void AddMirrorCommands(CLI::App& app, Context& context, Exit& exit) {
     command->footer("");
     command->add_option("table", arguments->table, "The table's name at the first source")
         ->required();
-    command
-        ->add_option("--to-table", arguments->to_table,
-                     "Its name at the first target, if that differs")
-        ->check([](const std::string& text) { return text.empty() ? "it is empty" : ""; });
+    command->add_option("--to-table", arguments->to_table,
+                        "Its name at the first target, if that differs");
     AddSideOptions(*command, arguments->from);
     AddSideOptions(*command, arguments->to);
     command->callback([&context, &exit, shared, run] { exit = CallMirror(context, *shared, run); });
@@ -401,8 +404,10 @@ void AddMirrorCommands(CLI::App& app, Context& context, Exit& exit) {
       "Change nothing: predict the pause and the reads; exit code 1 if there are blockers");
   AddMirrorLimits(*finish, *arguments, true);
 
-  add("reverse", "Turn a finished mirror, without another copy", ReverseMirror)
-      ->footer(kMirrorReverseFooter);
+  CLI::App* reverse = add("reverse", "Turn a finished mirror, without another copy", ReverseMirror);
+  reverse->footer(kMirrorReverseFooter);
+  reverse->add_flag("--overwrite-late-writes", arguments->overwrite_late,
+                    "Give up the writes that the old source has had since `finish`");
   add("drop", "Forget a mirror that does not run; both tables stay as they are", DropMirror);
 }
 

@@ -203,7 +203,9 @@ class Commands(Clusters):
         self.old.db.put_item(TableName="late", Item=item_of(7, 1))
         self.assertRegex(mirror.do("status", code=1), r'at least 1 of the items were written .*"7\.5".*Stop that writer')
 
-        self.assertIn("do not start `mirror run` yet", mirror.do("reverse", notes=True))
+        self.assertRegex(mirror.do("reverse", code=1), r'"7\.5".*--overwrite-late-writes')
+        self.assertEqual(mirror.status()["state"], "finished")
+        mirror.do("reverse", "--overwrite-late-writes")
         with mirror.running():
             node.eventually("the report stays", lambda: "Stop that writer" in mirror.status().get("trouble", ""), interval_s=0.3)
             ledger.put(self.new, 7)

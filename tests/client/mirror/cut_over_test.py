@@ -230,7 +230,7 @@ class Finishing(Day):
         self.check_items(self.ledger, self.new)
         mirror.do("finish")
         self.assertEqual(run.wait(), 0)
-        self.old.cluster.fastpath("table", "update", "grace", "--ttl-grace", "1s")  # DynamoDB removes them when it likes.
+        self.old.cluster.fastpath("table", "update", "grace", "--ttl-grace", "1s", "--yes")  # DynamoDB removes them when it likes.
         mirror.do("verify")
         mirror.do("reverse")
         self.follow()
@@ -366,7 +366,7 @@ class LateWrites(Day):
         mirror = self.begin("unwatched")
         run = self.follow()
         self.aws.allows = lambda operation, request: not switches_stream(True)(operation, request)
-        self.assertIn("lost unseen", mirror.do("finish", "--close-stream", notes=True))
+        self.assertIn("lost unseen", mirror.do("finish", "--close-stream", code=3))
         self.aws.allows = lambda operation, request: True
         mirror.do("finish", "--close-stream")
         self.assertEqual(run.wait(), 0)

@@ -471,7 +471,8 @@ TEST_F(Mirror, ARepairSparesTheLateWritesThatWereFound) {
   ASSERT_EQ(Finish(command->setup, {}), absl::OkStatus());
   ASSERT_EQ(runner->Result(), absl::OkStatus());
   from.Delete("k1");
-  ASSERT_EQ(Reverse(command->setup, nullptr), absl::OkStatus());
+  EXPECT_THAT(Said(Reverse(command->setup, nullptr)), HasSubstr("--overwrite-late-writes"));
+  ASSERT_EQ(Reverse(command->setup, nullptr, /*overwrite_late=*/true), absl::OkStatus());
   to.SetStream(true);
   EXPECT_THAT(Said(Refusal(from, to)), HasSubstr(R"(such as {"id":{"S":"k1"}})"));
   EXPECT_FALSE(from.items().contains("k1"));
