@@ -28,6 +28,20 @@ bool IsLasting(api::Code code) {
          code == api::ACCESS_DENIED;
 }
 
+// Records that match no pattern are skipped for good.
+Result<Nothing> CheckImages(const Filter& filter, const api::Stream& stream) {
+  for (const auto& [image, view] : {std::pair("NewImage", api::Stream::NEW_IMAGE),
+                                    std::pair("OldImage", api::Stream::OLD_IMAGE)}) {
+    if (stream.view() == view || stream.view() == api::Stream::NEW_AND_OLD_IMAGES) continue;
+    if (!filter.Names(absl::StrCat("dynamodb.", image))) continue;
+    return Failure{Outcome::kRefused, api::INVALID,
+                   absl::StrCat("--filter looks at ", image, ", which the stream's view ",
+                                api::Stream::View_Name(stream.view()),
+                                " lacks. Change the filter, so that it skips no records unseen")};
+  }
+  return Nothing{};
+}
+
 class Trigger {
  public:
   Trigger(Client& client, TriggerParts parts, GroupSettings& settings, Monitor& monitor)
@@ -47,7 +61,6 @@ class Trigger {
   Result<bool> MayServe(const StreamBatch& batch);
   Result<Nothing> Accept(StreamBatch batch);
   Result<const api::Table*> TableOfStream(uint32_t space);
-  void WarnOfMissingImages(const api::Stream& stream);
 
   Client& client_;
   TriggerParts parts_;
@@ -98,7 +111,6 @@ Failure Trigger::Read() {
     if (IsLasting(started.code())) return started.failure();
     monitor_.ClusterFailed(started.message());
   }
-  WarnOfMissingImages(parts_.table.stream());
   monitor_.SetRunning(true);
   while (true) {
     Result<StreamBatch> batch = worker_.Next().Wait();
@@ -152,20 +164,11 @@ Result<const api::Table*> Trigger::TableOfStream(uint32_t space) {
   if (stream == nullptr) {
     return Failure{Outcome::kRefused, api::CONFLICT, "a batch's stream was deleted"};
   }
-  WarnOfMissingImages(*stream);
+  if (const Result<Nothing> fits = CheckImages(*parts_.filter, *stream); !fits.ok()) {
+    return fits.failure();
+  }
   if (streams_.size() == kKnownStreamsLimit) streams_.clear();
   return &(streams_[space] = formats::TableAtTimeOf(*stream, *described));
-}
-
-void Trigger::WarnOfMissingImages(const api::Stream& stream) {
-  for (const auto& [image, view] : {std::pair("NewImage", api::Stream::NEW_IMAGE),
-                                    std::pair("OldImage", api::Stream::OLD_IMAGE)}) {
-    if (stream.view() == view || stream.view() == api::Stream::NEW_AND_OLD_IMAGES) continue;
-    if (!parts_.filter->Names(absl::StrCat("dynamodb.", image))) continue;
-    monitor_.Log(absl::StrCat("warning: --filter looks at ", image, ", which the stream's view ",
-                              api::Stream::View_Name(stream.view()),
-                              " lacks. Records that match no pattern are skipped for good"));
-  }
 }
 
 // A worker with a wrong target must neither take shards from working ones, nor outdate their
@@ -185,6 +188,8 @@ Result<bool> MayEnterGroup(Client& client, TriggerParts& parts, Monitor& monitor
 
 Result<Nothing> RunTrigger(Client& client, TriggerParts parts, GroupSettings& settings,
                            Monitor& monitor, const std::function<bool()>& stopped) {
+  if (Result<Nothing> fits = CheckImages(*parts.filter, parts.table.stream()); !fits.ok())
+    return fits;
   for (bool may_enter = false; !stopped();) {
     Result<bool> in_force = may_enter ? true : MayEnterGroup(client, parts, monitor, stopped);
     may_enter = in_force.ok() && *in_force;

@@ -175,15 +175,17 @@ class Handlers(OneNode):
         for each in ("off", view):
             self.node.fastpath("table", "update", self.table, "--stream", each)
 
-    def test_a_filter_on_an_image_that_the_stream_lacks_is_told(self) -> None:
+    def test_a_filter_on_an_image_that_the_stream_lacks_skips_no_record(self) -> None:
         options = ["--accept-gaps", "--filter", '{"$or":[{"dynamodb":{"OldImage":{"id":{"S":["a"]}}}},{"eventName":["REMOVE"]}]}']
         worker = self.start(*options)
         self.assertNotIn("warning", worker.log())
         self.change_view("new")
         self.put("a")
-        eventually("the record is skipped", lambda: worker.metric("records_total", "filtered") == 1)
-        self.assertIn("looks at OldImage", worker.log())
-        self.assertIn("looks at OldImage", self.start(*options).log())
+        worker.says("INVALID: --filter looks at OldImage")
+        self.assertEqual(worker.process.wait(), 1)
+        self.assertEqual(self.launch(*options, *runtime(self.here)).process.wait(), 1)
+        self.start("--accept-gaps")
+        self.handles("a")
 
     def test_only_a_new_reader_is_told_that_it_leaves_out_earlier_streams(self) -> None:
         self.put("a")
