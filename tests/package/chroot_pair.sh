@@ -22,7 +22,7 @@ sql -c "CREATE ROLE fastpath LOGIN REPLICATION PASSWORD 'an apple'" -c 'CREATE D
 sql -d shop -c 'SET ROLE fastpath' -c 'CREATE TABLE orders (id int PRIMARY KEY, total int)' \
   -c 'INSERT INTO orders VALUES (1, 10)'
 echo 'an apple' >/etc/fastpath/pair.password
-fastpath key create pair --read '*' --write '*' --manage '*' --project '*' >/etc/fastpath/pair.key
+fastpath key create pair --read '*' --write '*' --manage '*' --project '*' >>/etc/fastpath/pair.key
 
 step "the pair: the configuration's own example"
 sed -i '0,/^#key/ s/^#\([^ ]\)/\1/' /etc/fastpath/pair.toml
