@@ -92,7 +92,7 @@ fastpath_above_model(fastpath_attention)
 
 # Help, completion and advice on wrong command lines, in all three programs.
 find_package(CLI11 REQUIRED)
-add_library(fastpath_usage STATIC usage/guess.cc usage/help.cc usage/usage.cc)
+add_library(fastpath_usage STATIC usage/guess.cc usage/help.cc usage/usage.cc usage/values.cc)
 target_link_libraries(fastpath_usage PUBLIC fastpath_model CLI11::CLI11)
 fastpath_above_model(fastpath_usage)
 

@@ -6,6 +6,7 @@
 #include "client/internal/answers.h"
 #include "client/internal/impl.h"
 #include "client/internal/io/key_watch.h"
+#include "client/internal/io/variables.h"
 #include "client/stream.h"
 #include "partition/auth/credentials.h"
 #include "partition/model/codec.h"
@@ -31,6 +32,7 @@ api::PartitionRight& PartitionRightFor(api::Rights& rights, ItemUse use, const s
 }  // namespace
 
 absl::StatusOr<std::string> AccessKeyOf(const Options& options) {
+  if (absl::Status set = internal::RefuseEmptyVariables(options); !set.ok()) return set;
   Options prepared = options;
   if (absl::Status read = internal::PrepareKey(prepared); !read.ok()) return read;
   return prepared.access_key;

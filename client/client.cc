@@ -13,6 +13,7 @@
 #include "client/internal/io/addresses.h"
 #include "client/internal/io/key_watch.h"
 #include "client/internal/io/tls/context.h"
+#include "client/internal/io/variables.h"
 #include "client/internal/loop.h"
 #include "client/internal/micros.h"
 #include "client/internal/query.h"
@@ -89,6 +90,7 @@ absl::Status FillGet(const Key& key, const GetOptions& options, api::GetRequest&
 }  // namespace
 
 absl::StatusOr<Client> Client::Connect(Options options) {
+  if (absl::Status status = internal::RefuseEmptyVariables(options); !status.ok()) return status;
   if (absl::Status status = internal::CompleteAddresses(options); !status.ok()) return status;
   if (absl::Status status = Validate(options); !status.ok()) return status;
   if (absl::Status status = internal::CompleteTlsFiles(options.tls); !status.ok()) return status;

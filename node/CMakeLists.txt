@@ -24,7 +24,7 @@ add_library(fastpath_node_core STATIC ${logic})
 fastpath_protos(fastpath_node_core peers/peer.proto)
 # regions/ calls other clusters through the client's core.
 target_link_libraries(fastpath_node_core PUBLIC fastpath_partition fastpath_storage fastpath_raft fastpath_client
-                      spdlog::spdlog CLI11::CLI11 tomlplusplus::tomlplusplus absl::time)
+                      spdlog::spdlog CLI11::CLI11 tomlplusplus::tomlplusplus absl::time PRIVATE fastpath_usage)
 
 # DynamoDB's JSON API: a client inside the node.
 find_package(simdjson REQUIRED)

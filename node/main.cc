@@ -675,6 +675,7 @@ int main(int argc, char** argv) {
                            : ParseCommandLine(argc, argv, fastpath::kBuildVersion);
   if (line.exit_code) return PrintAndEnd(line);
   if (check) return CheckFiles(line.config);
+  UnsetEmptyClientVariables();
   StartLog(line.config.log_level);
   const Resources resources = FitIntoMachine(line.config);
   IdentifyMachine(MachineFiles(), line.config);

@@ -108,7 +108,7 @@ def expiry(world: World) -> None:
     machines.fastpath("import sessions sessions.json")
     before = purged()
     with world.stage.phase(f"expiry of {count:,} items", PLANNED):
-        machines.fastpath("table update sessions --ttl expires")
+        machines.fastpath("table update sessions --ttl expires --yes")
         eventually("the items are purged", lambda: purged() >= before + 0.99 * count)  # A change of leader may lose some counts.
 
 

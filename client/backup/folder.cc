@@ -13,6 +13,7 @@
 #include "client/backup/parallel.h"
 #include "client/backup/row_file.h"
 #include "partition/model/key.h"
+#include "partition/model/shell_word.h"
 
 namespace fastpath::client::backup {
 namespace {
@@ -52,9 +53,9 @@ std::string Choices(const std::vector<Listed>& all) {
                           items(heads[i]) == 0 ? "the empty ones" : "the others");
     }
     const Manifest& manifest = *heads[i]->manifest;
-    absl::StrAppend(&text, i == 0 ? "" : " or ", heads[i]->path.string(), " (cluster ",
-                    absl::BytesToHexString(manifest.cluster_id().substr(0, 4)), " as of ",
-                    TimeText(manifest.moment()), ", tables: ", manifest.tables_size(),
+    absl::StrAppend(&text, i == 0 ? "" : " or ", model::WordForShell(heads[i]->path.string()),
+                    " (cluster ", absl::BytesToHexString(manifest.cluster_id().substr(0, 4)),
+                    " as of ", TimeText(manifest.moment()), ", tables: ", manifest.tables_size(),
                     ", items: ", items(heads[i]), ")");
   }
   return text;

@@ -7,14 +7,13 @@
 #include "absl/strings/str_join.h"
 #include "partition/model/changes.h"
 #include "partition/model/lost_fences.h"
+#include "partition/model/shell_word.h"
 
 namespace fastpath::client::backup {
 namespace {
 
 // Sound archives are saved at different moments, so by default their ends are up to 45 s apart.
 constexpr uint64_t kUsualSpread_s = 60;
-
-using Sentences = std::vector<std::string>;
 
 std::string RegionsText(const api::Membership& regions) {
   std::vector<std::string> others;
@@ -33,7 +32,7 @@ std::string ReachText(const Archive& archive) {
   return spans.empty() ? "has no restorable time" : "reaches " + SpansText(spans);
 }
 
-void NameHeldBack(const std::vector<Archive>& chosen, uint64_t at_s, Sentences& sentences) {
+void NameHeldBack(const std::vector<Archive>& chosen, uint64_t at_s, Omissions& left) {
   std::vector<std::string> holding, held;
   uint64_t farthest_s = at_s;
   for (const Archive& archive : chosen) {
@@ -45,42 +44,50 @@ void NameHeldBack(const std::vector<Archive>& chosen, uint64_t at_s, Sentences& 
     }
   }
   if (held.empty()) return;
-  sentences.push_back(absl::StrCat(
-      farthest_s - at_s > kUsualSpread_s ? "warning: " : "", "the latest common time is held back ",
-      "by the archive of ", absl::StrJoin(holding, ", "), ". That leaves out later changes of ",
+  const bool stuck = farthest_s - at_s > kUsualSpread_s;
+  left.incomplete |= stuck;
+  left.sentences.push_back(absl::StrCat(
+      stuck ? "warning: " : "", "the latest common time is held back ", "by the archive of ",
+      absl::StrJoin(holding, ", "), ". That leaves out later changes of ",
       absl::StrJoin(held, ", "), ". To get them, choose those tables with --table"));
 }
 
-void NameLostEnd(const Archive& archive, Sentences& sentences) {
+void NameLostEnd(const Archive& archive, Omissions& left) {
   const uint64_t latest_s = LatestTimeOf(archive);
-  const std::string lacks = absl::StrCat("warning: the archive of table ", archive.table().name(),
+  const std::string lacks = absl::StrCat("the archive of table ", archive.table().name(),
                                          " lacks any writes after ", SecondText(latest_s));
   if (archive.ended_s != 0 && !archive.has_last_writes) {
-    sentences.push_back(lacks +
-                        ". Its recovery was switched off, or its deletion could not wait for it");
+    left.sentences.push_back(
+        "warning: " + lacks +
+        ". Its recovery was switched off, or its deletion could not wait for it");
   } else if (archive.state.stretches().rbegin()->until_s() > latest_s) {
-    sentences.push_back(lacks + ". It has later changes, but they cannot be restored");
+    left.AddLoss(lacks + ". It has later changes, but they cannot be restored");
   }
 }
 
-std::string TableLeftOut(const Archive& archive, const std::string& owner, uint64_t at_s) {
+void NameTable(const Archive& archive, const std::string& owner, const PastChoice& choice,
+               Omissions& left) {
   const auto because = [&](const std::string& why) {
     return absl::StrCat("table ", archive.table().name(), " is left out: ", why, ". Its archive ",
                         ReachText(archive));
   };
+  const uint64_t at_s = choice.at_s;
   if (archive.state.cluster_id() != owner) {
-    return because("it was archived by cluster " + ShortClusterId(archive));
+    left.sentences.push_back(because("it was archived by cluster " + ShortClusterId(archive)));
+  } else if (archive.ended_s == 0 ||
+             (at_s < archive.ended_s && archive.table().journal().created() / kSecond_us >= at_s)) {
+    left.sentences.push_back("warning: " + because("its recovery began after that time"));
+    left.incomplete |= choice.latest && archive.ended_s == 0;
+  } else if (archive.has_last_writes) {
+    left.sentences.push_back(because("it was deleted"));
+  } else {
+    left.sentences.push_back("warning: " +
+                             because("its recovery was switched off, or it was deleted"));
   }
-  if (archive.ended_s == 0 ||
-      (at_s < archive.ended_s && archive.table().journal().created() / kSecond_us >= at_s)) {
-    return "warning: " + because("its recovery began after that time");
-  }
-  if (archive.has_last_writes) return because("it was deleted");
-  return "warning: " + because("its recovery was switched off, or it was deleted");
 }
 
 void NameOtherArchives(const ArchiveListing& listing, const std::vector<Archive>& chosen,
-                       const PastChoice& choice, Sentences& sentences) {
+                       const PastChoice& choice, Omissions& left) {
   const std::string& owner = chosen.front().state.cluster_id();
   std::map<std::string, const Archive*> taken, omitted;
   for (const Archive& archive : chosen) taken[archive.table().name()] = &archive;
@@ -91,13 +98,11 @@ void NameOtherArchives(const ArchiveListing& listing, const std::vector<Archive>
     if (found == taken.end()) {
       if (choice.all_tables && (ours || !omitted.contains(name))) omitted[name] = &archive;
     } else if (choice.latest && ours && IsOlderArchive(*found->second, archive)) {
-      sentences.push_back(absl::StrCat("warning: a newer archive of table ", name,
-                                       " is left out. It ", ReachText(archive)));
+      left.AddLoss(
+          absl::StrCat("a newer archive of table ", name, " is left out. It ", ReachText(archive)));
     }
   }
-  for (const auto& [name, archive] : omitted) {
-    sentences.push_back(TableLeftOut(*archive, owner, choice.at_s));
-  }
+  for (const auto& [name, archive] : omitted) NameTable(*archive, owner, choice, left);
 }
 
 }  // namespace
@@ -112,7 +117,7 @@ std::string SettingsLeftOut(const api::Table& saved, const api::Table& wanted) {
   const std::string grace =
       saved.ttl_grace_s() == 0 ? "" : absl::StrCat(" --ttl-grace ", saved.ttl_grace_s(), "s");
   note(!saved.ttl_attribute().empty(), !wanted.ttl_attribute().empty(),
-       "expiry (--ttl " + saved.ttl_attribute() + grace + ")");
+       "expiry (--ttl " + model::WordForShell(saved.ttl_attribute()) + grace + ")");
   note(model::HasOpenStream(saved), false,
        model::HasOpenStream(wanted) ? "the old records of its stream" : "its stream");
   note(saved.has_regions(), false, RegionsText(saved.regions()));
@@ -127,33 +132,37 @@ std::string SettingsLeftOut(const api::Table& saved, const api::Table& wanted) {
   return absl::StrCat("table ", wanted.name(), " is restored without ", absl::StrJoin(lost, ", "));
 }
 
-Sentences PastLeftOut(const ArchiveListing& listing, const std::vector<Archive>& chosen,
+Omissions PastLeftOut(const ArchiveListing& listing, const std::vector<Archive>& chosen,
                       const PastChoice& choice) {
-  Sentences sentences;
-  if (choice.latest) NameHeldBack(chosen, choice.at_s, sentences);
+  Omissions left;
+  if (choice.latest) NameHeldBack(chosen, choice.at_s, left);
   for (const Archive& archive : chosen) {
     if (!archive.damage.ok()) {
-      sentences.push_back(absl::StrCat("warning: ", archive.damage.message()));
+      left.sentences.push_back(absl::StrCat("warning: ", archive.damage.message()));
     }
-    if (choice.latest) NameLostEnd(archive, sentences);
+    if (choice.latest) NameLostEnd(archive, left);
     const bool whole = archive.has_last_writes && choice.at_s == LatestTimeOf(archive);
     if (choice.latest && !whole && archive.state.notes().clocks().differs_from_s() != 0) {
-      sentences.push_back(
+      left.sentences.push_back(
           "warning: log time and the clocks differ, so table " + archive.table().name() +
           " may lack some writes that precede its newest ones. See \"Wrong clocks\" in RUNBOOK.md");
     }
   }
-  NameOtherArchives(listing, chosen, choice, sentences);
+  NameOtherArchives(listing, chosen, choice, left);
+  // An unreadable archive may be of any table, also the successor of one that has ended.
+  const bool ended =
+      std::ranges::any_of(chosen, [](const Archive& one) { return one.ended_s != 0; });
   for (const absl::Status& why : listing.unreadable) {
-    sentences.push_back(
+    left.sentences.push_back(
         absl::StrCat("warning: an unreadable archive is left out: ", why.message()));
+    left.incomplete |= choice.all_tables || (choice.latest && ended);
   }
-  if (!choice.all_tables) return sentences;
+  if (!choice.all_tables) return left;
   for (const Location& path : listing.without_state) {
-    sentences.push_back("warning: the archive " + path.string() +
-                        " is left out: it has just begun, or has lost its folder `state`");
+    left.AddLoss("the archive " + path.string() +
+                 " is left out: it has just begun, or has lost its folder `state`");
   }
-  return sentences;
+  return left;
 }
 
 }  // namespace fastpath::client::backup

@@ -17,9 +17,18 @@ struct PastChoice {
   bool latest = false;      // The user has named no time.
   bool all_tables = false;  // The user has named no tables.
 };
-// Names the tables and changes of the listing that a restore of `chosen` leaves out. A sentence
-// begins with "warning: " unless a sound cluster gives the same result.
-std::vector<std::string> PastLeftOut(const ArchiveListing& listing,
-                                     const std::vector<Archive>& chosen, const PastChoice& choice);
+struct Omissions {
+  // A sentence begins with "warning: " unless a sound cluster gives the same result.
+  std::vector<std::string> sentences;
+  bool incomplete = false;  // The user has asked for some of what is left out.
+
+  void AddLoss(const std::string& sentence) {
+    sentences.push_back("warning: " + sentence);
+    incomplete = true;
+  }
+};
+// Names the tables and changes of the listing that a restore of `chosen` leaves out.
+Omissions PastLeftOut(const ArchiveListing& listing, const std::vector<Archive>& chosen,
+                      const PastChoice& choice);
 
 }  // namespace fastpath::client::backup

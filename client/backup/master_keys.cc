@@ -20,6 +20,7 @@
 #include "absl/strings/str_split.h"
 #include "client/backup/disk.h"
 #include "client/formats/encoding.h"
+#include "partition/model/shell_word.h"
 
 namespace fastpath::client::backup {
 namespace {
@@ -68,8 +69,9 @@ absl::StatusOr<std::string> ReadKeyFile(const std::string& file, struct stat& in
   }
   if (fstat(opened->fd(), &info) != 0) return KeyFileFailure("read", file);
   if (S_ISREG(info.st_mode) && (info.st_mode & S_IRWXO) != 0) {
-    return absl::InvalidArgumentError(
-        absl::StrCat(file, " holds master keys, and is open to all users: chmod o= ", file));
+    return absl::InvalidArgumentError(absl::StrCat(
+        file,
+        " holds master keys, and is open to all users: chmod o= ", model::WordForShell(file)));
   }
   std::string bytes(kKeyFileLimitBytes + 1, '\0');
   size_t size = 0;

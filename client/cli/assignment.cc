@@ -1,6 +1,7 @@
 #include "client/cli/assignment.h"
 
 #include <utility>
+#include <vector>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
@@ -27,7 +28,7 @@ bool LooksLikeExpression(const std::string& path, const std::string& word) {
   if (absl::StrContains(":@$+", word[0]) || word.find_first_of("=<>*") != std::string::npos) {
     return true;
   }
-  for (const char* part : {" + ", " - ", "_append(", "_exists(", "size(", "()"}) {
+  for (const char* part : {" + ", " - ", " AND ", " OR ", "_append(", "_exists(", "size(", "()"}) {
     if (absl::StrContains(word, part)) return true;
   }
   const size_t plus = word.find('+');
@@ -37,37 +38,88 @@ bool LooksLikeExpression(const std::string& path, const std::string& word) {
   return !rest.empty() && absl::StrContains("+-/|", rest[0]);
 }
 
-}  // namespace
+bool IsTest(std::string_view option) { return option == "--if" || option == "--filter"; }
 
-std::optional<Assignment> ParseAssignment(const Context& context, std::string_view option,
-                                          const std::string& text) {
-  const bool tests = option == "--if" || option == "--filter";
-  const char* other = tests ? "--where takes other conditions" : "--add and --update compute";
-  const size_t equals = text.find('=');
-  const std::string path(absl::StripAsciiWhitespace(text.substr(0, equals)));
-  if (equals == std::string::npos || path.empty()) {
-    PrintError(absl::StrCat(std::string(option), ": \"", text, "\" is not PATH=JSON. ", other));
+std::optional<Value> ValueOfAssignment(const Context& context, std::string_view option,
+                                       const AssignmentText& parts) {
+  const auto& [path, sign, text] = parts;
+  const char* other = IsTest(option) ? "--where takes other conditions" : "--update computes";
+  if (sign.empty() || path.empty()) {
+    PrintError(absl::StrCat(std::string(option), ": \"", path, sign, text, "\" is not PATH=JSON. ",
+                            other));
     return std::nullopt;
   }
   const std::string what = absl::StrCat(std::string(option), " ", path);
-  absl::StatusOr<Value> value =
-      formats::JsonParser().ParseValue(text.substr(equals + 1), context.dialect());
+  absl::StatusOr<Value> value = formats::JsonParser().ParseValue(text, context.dialect());
   if (value.ok()) {
-    WarnIfTyped(context, what, *value);
-    return Assignment{path, *std::move(value)};
+    if (!Passes(CheckNotTyped(context, what, *value))) return std::nullopt;
+    return *std::move(value);
   }
-  const std::string word(formats::WithoutBlanks(std::string_view(text).substr(equals + 1)));
-  const bool bare = (tests || option == "--set") && !context.typed && !IsQuotedOrBracketed(word);
+  const std::string word(formats::WithoutBlanks(text));
+  const bool bare = (IsTest(option) || (option == "--set" && sign == "=")) && !context.typed &&
+                    !IsQuotedOrBracketed(word);
   if (bare && !word.empty() && model::IsUtf8(word) && !LooksLikeConstant(word) &&
       !LooksLikeExpression(path, word)) {
-    return Assignment{path, Value::String(word)};
+    return Value::String(word);
   }
   PrintError(absl::StrCat(what, ": ", value.status().message()));
   if (bare) {
-    const std::string quoted = absl::StrCat(path, "=", JsonWriter().String(word).text());
+    const std::string quoted = absl::StrCat(path, sign, JsonWriter().String(word).text());
     PrintNote(absl::StrCat("If that is a string, write ", WordForShell(quoted), ". ", other));
   }
   return std::nullopt;
+}
+
+}  // namespace
+
+AssignmentText CutAssignment(std::string_view option, const std::string& text) {
+  static const std::vector<std::string> kOfTests = {"==", "!=", "<>", "<=", ">=", "<", ">", "="};
+  static const std::vector<std::string> kOfChanges = {"+=", "-=", "="};
+  for (size_t at = 0; at < text.size(); ++at) {
+    for (const std::string& sign : IsTest(option) ? kOfTests : kOfChanges) {
+      if (text.compare(at, sign.size(), sign) != 0) continue;
+      return {std::string(absl::StripAsciiWhitespace(text.substr(0, at))), sign,
+              text.substr(at + sign.size())};
+    }
+  }
+  return {text, "", ""};
+}
+
+std::optional<Condition> ParseTest(const Context& context, std::string_view option,
+                                   const std::string& text) {
+  const AssignmentText parts = CutAssignment(option, text);
+  const std::optional<Value> value = ValueOfAssignment(context, option, parts);
+  if (!value) return std::nullopt;
+  const Attr left(parts.path);
+  const Literal right(*value);
+  if (parts.sign == "<") return left < right;
+  if (parts.sign == "<=") return left <= right;
+  if (parts.sign == ">") return left > right;
+  if (parts.sign == ">=") return left >= right;
+  return parts.sign.starts_with('=') ? left == right : left != right;
+}
+
+bool AddChange(const Context& context, std::string_view option, const std::string& text,
+               Update& update) {
+  const AssignmentText parts = CutAssignment(option, text);
+  const std::optional<Value> value = ValueOfAssignment(context, option, parts);
+  if (!value) return false;
+  if (parts.sign == "=") {
+    if (option == "--set") update.Set(parts.path, Literal(*value));
+    if (option == "--add") update.Add(parts.path, *value);
+    if (option == "--delete") update.Delete(parts.path, *value);
+    return true;
+  }
+  if (option == "--delete" || !value->is(model::Type::kNumber)) {
+    PrintError(absl::StrCat(std::string(option), " ", parts.path, ": ", parts.sign,
+                            " is for numbers, in --set. For sets, give --add or --delete "
+                            "PATH=SET. --update computes the rest"));
+    return false;
+  }
+  const model::Number& amount = value->number();
+  update.Add(parts.path,
+             parts.sign == "+=" ? amount : *model::Number::Subtract(model::Number(), amount));
+  return true;
 }
 
 }  // namespace fastpath::client::cli

@@ -122,8 +122,11 @@ bool AddBatchWrite(Context& context, std::string_view rest, WriteBatch& batch, E
     PrintError(std::string(item.status().message()));
     return false;
   }
-  WarnIfTyped(context, "the item", *item);
-  WarnOfExpiry(context, table, *item);
+  if (!Passes(CheckNotTyped(context, "the item", *item))) return false;
+  if (const Exit expiry = CheckExpiry(context, table, *item); expiry != kOk) {
+    exit = expiry;
+    return false;
+  }
   batch.Put(table, *std::move(item));
   return true;
 }

@@ -31,7 +31,8 @@ The variable FASTPATH_PROFILE does the same, but is refused while FASTPATH_ENDPO
 
 Exit codes:
   0  ok
-  1  refused, certainly without effect: a failed condition, not found, wrong input
+  1  refused, certainly without effect: a failed condition, not found, wrong input;
+     or a command for many items or tables has done only a part, and says which
   2  wrong command line
   3  unknown: the write may have taken effect
   4  no answer in time: nothing can be reached, or no leader
@@ -49,12 +50,9 @@ int RunCommandLine(int argc, char** argv, const char* version) {
   char** const dashes = std::find(argv, argv + argc, std::string("--"));
   if (dashes != argv + argc) context.after_dashes.assign(dashes + 1, argv + argc);
   Exit exit = kOk;
-  // A script's unset variable must not select another server, or no encryption.
-  const auto not_empty = [](const std::string& text) { return text.empty() ? "it is empty" : ""; };
   app.add_option("--profile", context.profile,
                  "A name in ~/.config/fastpath, or a path: it replaces all connection variables")
-      ->envname("FASTPATH_PROFILE")
-      ->check(not_empty);
+      ->envname("FASTPATH_PROFILE");
   app.add_option("--endpoints", context.endpoints, "Nodes of the cluster: host:port,...")
       ->envname("FASTPATH_ENDPOINTS")
       ->delimiter(',')
@@ -80,22 +78,18 @@ int RunCommandLine(int argc, char** argv, const char* version) {
   app.add_option("--key-file", context.key_file,
                  "File of the access key; without it $FASTPATH_KEY or $FASTPATH_KEY_FILE");
   app.add_option("--s3-endpoint", context.s3_endpoint,
-                 "URL of the server for s3:// paths; without it as AWS's variables and files say")
-      ->check(not_empty);
+                 "URL of the server for s3:// paths; without it as AWS's variables and files say");
   app.add_option("--s3-profile", context.s3_profile,
-                 "AWS's profile for s3:// paths; its keys, region and endpoint override $AWS_*")
-      ->check(not_empty);
+                 "AWS's profile for s3:// paths; its keys, region and endpoint override $AWS_*");
   app.add_option("--s3-addressing-style", context.s3_addressing_style,
                  "virtual puts the bucket into the host's name, and path into the path")
       ->check(CLI::IsMember({"auto", "path", "virtual"}));
   app.add_option("--s3-sse", context.s3_sse, "Server-side encryption of new objects in S3")
       ->check(CLI::IsMember({"AES256", "aws:kms", "aws:kms:dsse"}));
-  app.add_option("--s3-sse-kms-key-id", context.s3_sse_kms_key_id, "The KMS key for --s3-sse")
-      ->check(not_empty);
+  app.add_option("--s3-sse-kms-key-id", context.s3_sse_kms_key_id, "The KMS key for --s3-sse");
   app.add_option("--master-keys", context.master_keys_file,
                  "File of the keys that encrypt and decrypt backups and archives")
-      ->envname("FASTPATH_MASTER_KEYS")
-      ->check(not_empty);
+      ->envname("FASTPATH_MASTER_KEYS");
   app.add_flag("--allow-unencrypted", context.allow_unencrypted,
                "With master keys, also read backups and archives that are not encrypted");
   app.set_version_flag("--version", std::string("fastpath ") + version);
@@ -123,7 +117,7 @@ int RunCommandLine(int argc, char** argv, const char* version) {
   const auto prepare = [&] {
     UseProfile(app, context);
     context.connection_options = ConnectionOptions(app);
-    WarnOfOptions(app);
+    CheckMeanings(app, context);
   };
   if (usage::Parse(app, argc, argv, {HelpExamples(), prepare}) == usage::Parsed::kWrong)
     exit = kUsage;

@@ -7,6 +7,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
+#include <iostream>
 #include <map>
 #include <vector>
 
@@ -60,13 +61,18 @@ std::map<std::string, std::string> AddressesOrExit(const std::vector<std::string
 
 }  // namespace
 
+Options Context::connection() const {
+  Options options = Options::FromEnvironment();
+  options.endpoints = endpoints;
+  options.addresses = AddressesOrExit(addresses);
+  options.tls = tls;
+  options.deadline = timeout();
+  return options;
+}
+
 Client& Context::client() {
   if (!client_) {
-    Options options = Options::FromEnvironment();
-    options.endpoints = endpoints;
-    options.addresses = AddressesOrExit(addresses);
-    options.tls = tls;
-    options.deadline = timeout();
+    Options options = connection();
     options.key_file = key_file;
     options.background = background;
     absl::StatusOr<std::vector<std::string>> of_one = EndpointsOfOneCluster(options);
@@ -119,6 +125,18 @@ void PrintWarning(std::string_view text) { PrintNote("warning: " + std::string(t
 void PrintError(std::string_view text) {
   WriteRaw(stderr, absl::StrCat(Coloured(STDERR_FILENO, kRed, "error:"), " ",
                                 model::Printable(text), "\n"));
+}
+
+bool CanAsk() { return IsTerminal(STDIN_FILENO) && IsTerminal(STDERR_FILENO); }
+
+Exit Ask(std::string_view question) {
+  WriteRaw(stderr, model::Printable(question) + " [y/N] ");
+  std::string answer;
+  std::getline(std::cin, answer);
+  absl::StripAsciiWhitespace(&answer);
+  if (absl::EqualsIgnoreCase(answer, "y") || absl::EqualsIgnoreCase(answer, "yes")) return kOk;
+  PrintNote("nothing was changed");
+  return kRefused;
 }
 
 Exit Written(Exit exit) {

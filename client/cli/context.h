@@ -57,6 +57,7 @@ struct Context {
   std::chrono::milliseconds timeout() const {
     return std::chrono::milliseconds(static_cast<int64_t>(timeout_s * 1000));
   }
+  Options connection() const;  // Without the access key.
   // Connects on first use; prints and exits with kUsage if the options are wrong, and with
   // kRefused if the endpoints are of several clusters.
   Client& client();
@@ -82,6 +83,10 @@ void PrintError(std::string_view text);    // "error: ..." to stderr.
 Exit Written(Exit exit);
 // Prints aligned columns. The first row is the header.
 void PrintColumns(std::vector<std::vector<std::string>> rows);
+
+bool CanAsk();  // A person is at the terminal.
+// Returns kOk after a "yes". Otherwise it says that nothing was changed.
+Exit Ask(std::string_view question);
 
 inline constexpr char kClientPortAdvice[] =
     "`fastpath` needs a node's client port as HOST:PORT, which is 7400 by default";

@@ -21,6 +21,7 @@
 #include "client/cli/commands.h"
 #include "client/cli/item_output.h"
 #include "client/cli/progress.h"
+#include "client/cli/replaced_file.h"
 #include "client/cli/storage.h"
 #include "client/walk/blocking_walk.h"
 #include "partition/model/codec.h"
@@ -229,6 +230,10 @@ Exit Export(Context& context, const ExportArguments& arguments) {
     PrintError("--format csv cannot be combined with --at");
     return kUsage;
   }
+  if (const Exit may =
+          CheckExportMayReplace(context, arguments.file, arguments.table, arguments.past);
+      may != kOk)
+    return may;
   if (backup::IsS3Name(arguments.file)) return ExportToObject(context, arguments);
   if (const absl::Status known = backup::CheckScheme(arguments.file); !known.ok())
     return BackupFailed(known);
@@ -268,9 +273,9 @@ void AddExport(CLI::App& app, Context& context, Exit& exit) {
       "export", "Write a table's items as JSON lines, CSV, or DynamoDB's export");
   command->add_option("table", arguments->table, "The table")->required();
   command
-      ->add_option(
-          "file", arguments->file,
-          "Output file, which is replaced, or folder; also s3://BUCKET/KEY; - for standard output")
+      ->add_option("file", arguments->file,
+                   "A new file or an earlier export, or a folder; also s3://BUCKET/KEY; - for "
+                   "standard output")
       ->capture_default_str();
   command
       ->add_option(
@@ -296,6 +301,7 @@ void AddExport(CLI::App& app, Context& context, Exit& exit) {
     if (exit == kOk && !arguments->archive.at.empty())
       exit = ChooseExportedPast(context, *arguments);
     if (exit == kOk) exit = Export(context, *arguments);
+    if (exit == kOk && arguments->past) exit = ExitOfPast(*arguments->past);
   });
 }
 

@@ -21,8 +21,8 @@ std::optional<Placeholders> ParsePlaceholders(const Context& context,
                                               const ExpressionArguments& arguments) {
   const std::optional<Item> names = ParseObject("--names", arguments.names, Dialect::kPlain);
   const std::optional<Item> values = ParseObject("--values", arguments.values, context.dialect());
-  if (!names || !values) return std::nullopt;
-  WarnIfTyped(context, "--values", *values);
+  if (!names || !values || !Passes(CheckNotTyped(context, "--values", *values)))
+    return std::nullopt;
   Names name_of;
   for (const auto& [placeholder, name] : *names) {
     if (!name.is(model::Type::kString)) {
@@ -39,7 +39,8 @@ std::optional<Placeholders> ParsePlaceholders(const Context& context,
 // --if-exists, --if-not-exists, every --if and --condition, all together.
 std::optional<Condition> BuildCondition(Context& context, const std::string& table,
                                         const ExpressionArguments& arguments,
-                                        Placeholders& placeholders, Exit& exit) {
+                                        Placeholders& placeholders,
+                                        std::vector<api::Condition>& negated, Exit& exit) {
   Condition all;
   if (arguments.if_exists || arguments.if_not_exists) {
     std::optional<api::Table> described = Describe(context, table, exit);
@@ -49,9 +50,10 @@ std::optional<Condition> BuildCondition(Context& context, const std::string& tab
   }
   exit = kUsage;
   for (const std::string& text : arguments.conditions) {
-    std::optional<Assignment> assignment = ParseAssignment(context, "--if", text);
-    if (!assignment) return std::nullopt;
-    all = all && Attr(assignment->path) == Literal(assignment->value);
+    std::optional<Condition> test = ParseTest(context, "--if", text);
+    if (!test) return std::nullopt;
+    if (test->proto().comparison().op() == api::NE) negated.push_back(test->proto());
+    all = all && *test;
   }
   if (!arguments.condition.empty()) {
     all = all && Condition::Parse(arguments.condition, placeholders);
@@ -70,20 +72,12 @@ std::optional<Update> BuildUpdate(Context& context, const std::string& table,
   }
   exit = kUsage;
   Update update;
-  for (const std::string& text : arguments.sets) {
-    std::optional<Assignment> set = ParseAssignment(context, "--set", text);
-    if (!set) return std::nullopt;
-    update.Set(set->path, Literal(set->value));
-  }
-  for (const std::string& text : arguments.adds) {
-    std::optional<Assignment> add = ParseAssignment(context, "--add", text);
-    if (!add) return std::nullopt;
-    update.Add(add->path, add->value);
-  }
-  for (const std::string& text : arguments.deletes) {
-    std::optional<Assignment> members = ParseAssignment(context, "--delete", text);
-    if (!members) return std::nullopt;
-    update.Delete(members->path, members->value);
+  for (const auto& [option, texts] :
+       {std::pair("--set", &arguments.sets), std::pair("--add", &arguments.adds),
+        std::pair("--delete", &arguments.deletes)}) {
+    for (const std::string& text : *texts) {
+      if (!AddChange(context, option, text, update)) return std::nullopt;
+    }
   }
   for (const std::string& path : arguments.removes) update.Remove(path);
   return update;
@@ -131,7 +125,7 @@ void AddConditionOptions(CLI::App* command, ExpressionArguments& arguments) {
   command->add_flag("--if-not-exists", arguments.if_not_exists, "Only if the item does not exist")
       ->excludes(exists);
   AddList(command, "--if", arguments.conditions,
-          "PATH=VALUE: only if it has this value; repeatable");
+          "PATH=VALUE, or with !=, <, <=, > or >=: only if this holds; repeatable");
   command->add_option("--condition", arguments.condition,
                       "Only if this holds: \"stock >= :q AND attribute_exists(#t)\"");
   AddPlaceholderOptions(command, arguments);
@@ -139,7 +133,7 @@ void AddConditionOptions(CLI::App* command, ExpressionArguments& arguments) {
 
 void AddUpdateOptions(CLI::App* command, ExpressionArguments& arguments) {
   AddList(command, "--set", arguments.sets,
-          "PATH=VALUE: JSON, or a plain word; these options are repeatable");
+          "PATH=VALUE: JSON, or a plain word; += and -= count; these options are repeatable");
   AddList(command, "--add", arguments.adds, "PATH=NUMBER adds; with --typed also to sets");
   AddList(command, "--remove", arguments.removes, "PATH");
   AddList(command, "--delete", arguments.deletes, "PATH=SET (--typed): removes members from a set");
@@ -165,7 +159,7 @@ void AddProjectionOptions(CLI::App* command, ExpressionArguments& arguments) {
 
 void AddFilterOptions(CLI::App* command, ExpressionArguments& arguments) {
   AddList(command, "--filter", arguments.conditions,
-          "PATH=VALUE: only items with this value; these options are repeatable");
+          "PATH=VALUE, or with !=, <, <=, > or >=: only such items; these options are repeatable");
   command->add_option("--filter-expression", arguments.condition,
                       "Only items for which this holds: \"stock >= :q AND attribute_exists(#t)\"");
   AddProjectionOptions(command, arguments);
@@ -184,10 +178,10 @@ std::optional<KeyCondition> ParseRead(const Context& context, const api::Table& 
                            : KeyCondition::Parse(key_condition, table, *placeholders);
   }
   for (const std::string& text : arguments.conditions) {
-    std::optional<Assignment> assignment = ParseAssignment(context, "--filter", text);
-    if (!assignment) return std::nullopt;
-    expressions.condition =
-        std::move(expressions.condition) && Attr(assignment->path) == Literal(assignment->value);
+    std::optional<Condition> test = ParseTest(context, "--filter", text);
+    if (!test) return std::nullopt;
+    expressions.short_tests.push_back(test->proto());
+    expressions.condition = std::move(expressions.condition) && *test;
   }
   if (!arguments.condition.empty()) {
     const api::Table keys = index != nullptr ? KeysOfIndex(*index) : table;
@@ -207,19 +201,21 @@ std::optional<Expressions> ParseExpressions(Context& context, const std::string&
   exit = kUsage;
   std::optional<Placeholders> placeholders = ParsePlaceholders(context, arguments);
   if (!placeholders) return std::nullopt;
+  std::vector<api::Condition> negated;
   std::optional<Condition> condition =
-      BuildCondition(context, table, arguments, *placeholders, exit);
+      BuildCondition(context, table, arguments, *placeholders, negated, exit);
   if (!condition) return std::nullopt;
   std::optional<Update> update = BuildUpdate(context, table, arguments, *placeholders, exit);
   if (!update) return std::nullopt;
   Expressions expressions{*std::move(condition), *std::move(update),
-                          BuildProjection(arguments, *placeholders)};
+                          BuildProjection(arguments, *placeholders), std::move(negated)};
   const absl::Status status = Check(expressions, *placeholders);
   if (!status.ok()) {
     PrintError(std::string(status.message()));
     return std::nullopt;
   }
-  exit = kOk;
+  exit = CheckExpiry(context, table, expressions.update);
+  if (exit != kOk) return std::nullopt;
   return expressions;
 }
 

@@ -3,6 +3,7 @@
 #include <memory>
 #include <thread>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/cli/commands.h"
 #include "client/cli/progress.h"
@@ -91,9 +92,17 @@ Exit RunAddIndex(Context& context, const IndexArguments& arguments) {
   api::Index wanted;
   if (const Exit exit = DefineIndex(context, arguments, wanted); exit != kOk) return exit;
   for (const api::KeyAttribute* key : model::KeySchema(wanted).All()) {
-    WarnOfOtherType(context, arguments.table, Path({key->name()}).proto(),
-                    model::KeyModelType(key->type()),
-                    "The index leaves such items out. Give the key's type, as in total:N");
+    const std::string keys = arguments.partition_key + "+" + arguments.sort_key;
+    const auto has_type = [&](const char* mark) {
+      return absl::StrContains(keys, key->name() + mark);
+    };
+    if (has_type(":") || has_type("\":")) continue;  // The user has chosen it.
+    const std::string other = OtherTypeOf(context, arguments.table, Path({key->name()}).proto(),
+                                          model::KeyModelType(key->type()));
+    if (other.empty()) continue;
+    PrintError(other +
+               ". The index would leave such items out. Give the key's type, as in total:N");
+    return kRefused;
   }
   Client& client = context.client();
   const Result<api::Table> table = WaitForIndex(

@@ -54,13 +54,6 @@ Exit PrintWritten(const Context& context, const Result<WriteAnswer>& result, boo
 
 // Sets the table's TTL attribute to a time from now.
 bool SetExpiry(Context& context, const ItemArguments& arguments, Item& item, Exit& exit) {
-  // Each processor has its own way to turn a number beyond int64_t into an integer.
-  constexpr double kTtlLimit_s = 9e18;
-  if (!(arguments.ttl_s < kTtlLimit_s)) {
-    PrintError("--ttl: this is too many seconds");
-    exit = kRefused;
-    return false;
-  }
   std::optional<api::Table> table = Describe(context, arguments.table, exit);
   if (!table) return false;
   if (table->ttl_attribute().empty()) {
@@ -86,7 +79,6 @@ std::optional<Expressions> ParseForOneItem(Context& context, const ItemArguments
   return parsed;
 }
 
-// An empty --key counts as given, so that an unset variable cannot select all matches.
 bool LacksKey(const ItemArguments& arguments) { return arguments.command->count("--key") == 0; }
 
 Exit ChangeWithoutKey(Context& context, const ItemArguments& arguments, bool updates) {
@@ -125,15 +117,16 @@ Exit Put(Context& context, const ItemArguments& arguments) {
     return kRefused;
   }
   Exit exit = kOk;
-  WarnIfTyped(context, "the item", *item);
+  if (!Passes(CheckNotTyped(context, "the item", *item))) return kRefused;
   if (arguments.ttl_s > 0 && !SetExpiry(context, arguments, *item, exit)) return exit;
   std::optional<Expressions> parsed = ParseForOneItem(context, arguments, exit);
   if (!parsed) return exit;
-  if (!CheckWhereOfPut(context, arguments.table, *item, arguments.where)) return kRefused;
+  if (!CheckWhereOfPut(context, arguments.table, *item, arguments.where, parsed->short_tests))
+    return kRefused;
+  if (exit = CheckExpiry(context, arguments.table, *item); exit != kOk) return exit;
   bool old = arguments.returns == "old";
   const Result<WriteAnswer> written =
       context.client().Put(arguments.table, *item, OptionsOf(parsed->condition, arguments)).Wait();
-  if (written.ok() && arguments.ttl_s == 0) WarnOfExpiry(context, arguments.table, *item);
   if (written.ok()) WarnOfPut(context, arguments.table, *item, parsed->condition);
   return PrintWritten(context, written, old);
 }
@@ -180,7 +173,7 @@ Exit Delete(Context& context, const ItemArguments& arguments) {
   if (!key) return exit;
   std::optional<Expressions> parsed = ParseForOneItem(context, arguments, exit);
   if (!parsed) return exit;
-  if (!CheckWhereOfKey(context, *key, arguments.where)) return kRefused;
+  if (!CheckWhereOfKey(context, *key, arguments.where, parsed->short_tests)) return kRefused;
   bool old = arguments.returns == "old";
   return PrintWritten(
       context, context.client().Delete(*key, OptionsOf(parsed->condition, arguments)).Wait(), old);
@@ -193,7 +186,7 @@ Exit Change(Context& context, const ItemArguments& arguments) {
   if (!parsed) return exit;
   std::optional<Key> key = ReadKey(context, arguments.table, arguments.key, exit);
   if (!key) return exit;
-  if (!CheckWhereOfKey(context, *key, arguments.where)) return kRefused;
+  if (!CheckWhereOfKey(context, *key, arguments.where, parsed->short_tests)) return kRefused;
   UpdateOptions options(parsed->condition);
   options.ReturnItemOnFailure(parsed->condition.present()).ReturnCapacity(arguments.capacity);
   const std::map<std::string, api::ReturnValues> names = {{"none", api::NONE},
@@ -203,7 +196,6 @@ Exit Change(Context& context, const ItemArguments& arguments) {
                                                           {"updated-new", api::UPDATED_NEW}};
   options.return_values = names.at(arguments.returns);
   const Result<WriteAnswer> written = context.client().Update(*key, parsed->update, options).Wait();
-  if (written.ok()) WarnOfExpiry(context, arguments.table, parsed->update);
   if (written.ok()) WarnOfUpdate(context, *key, parsed->update, parsed->condition);
   return PrintWritten(context, written, options.return_values != api::NONE);
 }

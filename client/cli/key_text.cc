@@ -32,22 +32,23 @@ absl::Status NotOfKeysType(const api::KeyAttribute& key, const std::string& text
       absl::StrCat("the key \"", key.name(), "\" is ", type, ", but ", text, " is not"));
 }
 
-void WarnOfBareString(const api::KeyAttribute& key, const std::string& text) {
+absl::StatusOr<Value> BareString(const api::KeyAttribute& key, const std::string& text) {
   std::string advice;
   if (text.starts_with(key.name() + "=")) advice = "Leave out \"" + key.name() + "=\"";
   if (formats::WithoutBlanks(text) != text) advice = "Leave out the blanks around it";
   if (text == "*") advice = "Keys have no wildcards; `item scan` and --where find many items";
-  if (advice.empty()) return;
-  PrintWarning(
-      absl::StrCat("the key ", key.name(), " is the whole string \"", text, "\". ", advice));
+  if (advice.empty()) return Value::String(text);
+  const std::string json = JsonWriter().String(text).Take();
+  return absl::InvalidArgumentError(
+      absl::StrCat("the key ", key.name(), " would be the whole string ", json, ". ", advice,
+                   ". If you mean that string, write ", WordForShell(json)));
 }
 
 absl::StatusOr<Value> BareValue(const api::KeyAttribute& key, const std::string& text) {
   if (text.empty()) return absl::InvalidArgumentError("it is empty");
   if (key.type() == api::S) {
     if (!model::IsUtf8(text)) return absl::InvalidArgumentError("it is not UTF-8");
-    WarnOfBareString(key, text);
-    return Value::String(text);
+    return BareString(key, text);
   }
   const absl::StatusOr<model::Number> number = model::Number::Parse(formats::WithoutBlanks(text));
   if (key.type() == api::N && number.ok()) return Value::Num(*number);
@@ -142,7 +143,7 @@ std::optional<Key> ParseJsonKey(Context& context, const std::string& table, cons
   if (object) {
     absl::StatusOr<Item> item = parser.ParseItem(text, context.dialect());
     if (item.ok()) {
-      WarnIfTyped(context, "the key", *item);
+      if (!Passes(CheckNotTyped(context, "the key", *item))) return std::nullopt;
       value = Value::Map(*std::move(item));
     } else {
       value = item.status();

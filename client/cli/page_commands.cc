@@ -230,7 +230,7 @@ class Printer {
   }
 
   void WarnOfResult() {
-    if (scanned_ > 0 && count_ == 0 && arguments_.where.empty()) {
+    if (scanned_ > 0 && count_ == 0 && !arguments_.condition.empty()) {
       WarnOfComparedTypes(context_, table_.name(), filter_.proto());
     }
     if (count_ == 0 || arguments_.count) return;
@@ -435,7 +435,7 @@ Exit Query(Context& context, const PageArguments& arguments) {
   if (!arguments.key_condition.empty()) keys = std::move(text);
   const KeyConditions queries = PlanQueries(arguments, schema, *keys, *where);
   if (!queries) return kUsage;
-  WhereCheck check(*where);
+  WhereCheck check(*where, expressions.short_tests);
   Conjuncts of_keys = TakeTestsOfKeys(*where, schema);
   expressions.condition = std::move(expressions.condition) && ConditionOf(*std::move(where));
   QueryOptions options;
@@ -472,7 +472,7 @@ Exit Scan(Context& context, const PageArguments& arguments) {
   Expressions expressions;
   if (!ParseRead(context, *table, nullptr, "", /*query=*/false, arguments, expressions))
     return kUsage;
-  WhereCheck check(*where);
+  WhereCheck check(*where, expressions.short_tests);
   expressions.condition = std::move(expressions.condition) && ConditionOf(*std::move(where));
   ScanOptions options;
   if (!FillOptions(context, arguments, *table, std::move(expressions), options, exit)) return exit;

@@ -115,7 +115,8 @@ absl::Status ReadProfileLine(std::string_view line, const std::filesystem::path&
   absl::StatusOr<std::string> value =
       ProfileValueOf(formats::WithoutBlanks(line.substr(equals + 1)));
   if (!value.ok()) return value.status();
-  if (kProfileVariables[place].is_file && !value->empty()) *value = file.parent_path() / *value;
+  if (value->empty()) return absl::InvalidArgumentError(name + " is empty. Fill in or remove it");
+  if (kProfileVariables[place].is_file) *value = file.parent_path() / *value;
   if (values.emplace(name, *value).first->second == *value) return absl::OkStatus();
   return absl::InvalidArgumentError(absl::StrCat(name, " has another value above"));
 }
@@ -156,7 +157,6 @@ absl::StatusOr<ProfileValues> ReadProfile(const std::filesystem::path& file) {
     if (!read.ok())
       return absl::InvalidArgumentError(absl::StrCat("line ", i + 1, ": ", read.message()));
   }
-  std::erase_if(values, [](const auto& entry) { return entry.second.empty(); });
   if (values.contains(kEndpointsVariable)) return values;
   return absl::InvalidArgumentError(absl::StrCat("it lacks ", kEndpointsVariable, "=HOST:PORT"));
 }
@@ -175,9 +175,8 @@ std::string OtherProfiles(const std::string& name) {
 
 // A variable in front of one command must not lose against a profile of the whole shell.
 void CheckProfileVariable(const CLI::App& app, const Context& context) {
-  if (IsOnCommandLine(app, "--profile") || std::getenv(kProfileVariable) == nullptr) return;
-  if (context.profile.empty()) throw CLI::ValidationError(kProfileVariable, "it is empty");
-  if (EnvironmentValue(kEndpointsVariable).empty()) return;
+  if (IsOnCommandLine(app, "--profile") || context.profile.empty()) return;
+  if (std::getenv(kEndpointsVariable) == nullptr) return;
   throw CLI::ValidationError(kProfileVariable,
                              "FASTPATH_ENDPOINTS is set too. Unset one, or add --profile");
 }
@@ -186,12 +185,7 @@ void CheckProfileVariable(const CLI::App& app, const Context& context) {
 
 void UseProfile(const CLI::App& app, Context& context) {
   CheckProfileVariable(app, context);
-  if (context.profile.empty()) {
-    if (std::getenv(kEndpointsVariable) != nullptr && app.count("--endpoints") == 0) {
-      PrintWarning("FASTPATH_ENDPOINTS is empty, so the endpoint is " + context.endpoints.front());
-    }
-    return;
-  }
+  if (context.profile.empty()) return;
   const bool path = absl::StrContains(context.profile, '/');
   std::error_code none;
   const std::filesystem::path file = std::filesystem::absolute(

@@ -114,7 +114,9 @@ bool ParseKeyAttribute(const std::string& text, api::KeyAttribute& key) {
     PrintError(absl::StrCat("\"", text, "\" is not NAME:S, NAME:N or NAME:B"));
     return false;
   }
-  key.set_name(std::string(absl::StripAsciiWhitespace(text.substr(0, colon))));
+  const std::string name(absl::StripAsciiWhitespace(text.substr(0, colon)));
+  const bool quoted = name.size() > 2 && name.starts_with('"') && name.ends_with('"');
+  key.set_name(quoted ? name.substr(1, name.size() - 2) : name);
   key.set_type(type == "S" ? api::S : type == "N" ? api::N : api::B);
   return true;
 }
@@ -228,7 +230,7 @@ std::optional<Key> ParseIndexStart(const Context& context, const api::Table& tab
   for (const api::KeyAttribute* key : model::KeySchema(index).All()) names.insert(key->name());
   names.erase("");
   absl::StatusOr<Item> item = formats::JsonParser().ParseItem(text, context.dialect());
-  if (item.ok()) WarnIfTyped(context, "--start-after", *item);
+  if (item.ok() && !Passes(CheckNotTyped(context, "--start-after", *item))) return std::nullopt;
   const bool marked = item.ok() && model::TakeScanMark(*item);
   const auto given = [&](const std::string& name) { return item->Find(name) != nullptr; };
   if (!item.ok() || item->size() != names.size() ||

@@ -103,6 +103,10 @@ class Tail {
     if (!arguments_.no_follow) PrintNote("following the changes of " + table_.name());
     while (printed_ < arguments_.count) {
       const std::optional<Result<StreamBatch>> next = AwaitBatch(reader.Next());
+      if (!next && arguments_.no_follow) {
+        PrintError("interrupted before the stream's end");
+        return kRefused;
+      }
       if (!next) break;
       if (!next->ok()) {
         if (Outlasts(next->failure())) continue;

@@ -9,6 +9,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "client/cli/assignment.h"
 #include "client/cli/where.h"
 #include "client/usage/usage.h"
 #include "partition/expression/path.h"
@@ -44,12 +45,8 @@ std::string DoubtOfPath(const std::string&, const std::string& path) {
   if (path[0] == '#') return NamesAttribute(path, "Only expressions take the names of --names");
   if (path[0] == '"' || path[0] == '\'') return NamesAttribute(path, "Leave the quotes out");
   if (HasAnyOf(path, ",;")) return NamesAttribute(path, "Name each attribute by itself");
-  if (HasAnyOf(path, "=*(")) return NamesAttribute(path, "Give a plain path, such as a.b[0]");
+  if (HasAnyOf(path, "=*(<>")) return NamesAttribute(path, "Give a plain path, such as a.b[0]");
   return "";
-}
-
-std::string PathOfAssignment(const std::string& text) {
-  return std::string(absl::StripAsciiWhitespace(text.substr(0, text.find('='))));
 }
 
 bool BeginsWithKeyword(const std::string& path) {
@@ -58,33 +55,15 @@ bool BeginsWithKeyword(const std::string& path) {
          IsOneOf(path.substr(0, blank), {"set", "add", "remove", "delete", "not", "where"});
 }
 
-std::string DoubtOfTest(const std::string& option, const std::string& text) {
-  const std::string path = PathOfAssignment(text);
-  if (path == text || path.empty()) return "";
-  if (!HasAnyOf(path, "<>!") && !HasAnyOf(path.substr(path.size() - 1), "~^$*:") &&
-      !BeginsWithKeyword(path)) {
+std::string DoubtOfAssignment(const std::string& option, const std::string& text) {
+  const auto [path, sign, value] = CutAssignment(option, text);
+  if (sign.empty() || path.empty()) return "";
+  if (!HasAnyOf(path.substr(path.size() - 1), "+-*/%|&^~$?:<>!") && !BeginsWithKeyword(path)) {
     return DoubtOfPath(option, path);
   }
-  std::string where = text;
-  std::ranges::replace(where, '"', '\'');
-  if (!HasAnyOf(path, "<>!")) where = "begins_with(name, 'A') AND NOT total = 5";
-  return NamesAttribute(path,
-                        absl::StrCat("It only tests equality; write --where \"", where, "\""));
-}
-
-std::string DoubtOfChange(const std::string& option, const std::string& text) {
-  const std::string path = PathOfAssignment(text);
-  if (path == text || path.empty()) return "";
-  const std::string name(absl::StripAsciiWhitespace(path.substr(0, path.size() - 1)));
-  const std::string value(absl::StripAsciiWhitespace(text.substr(text.find('=') + 1)));
-  if (path.back() == '+' || path.back() == '-') {
-    return NamesAttribute(
-        path, absl::StrCat("Write --add ", name, "=", path.back() == '-' ? "-" : "", value));
-  }
-  if (HasAnyOf(path.substr(path.size() - 1), "*/%|&^?:<>!") || BeginsWithKeyword(path)) {
-    return NamesAttribute(path, "It takes PATH=VALUE, and --update takes an expression");
-  }
-  return DoubtOfPath(option, path);
+  return NamesAttribute(path, option == "--if" || option == "--filter"
+                                  ? "It only compares, and --where takes other conditions"
+                                  : "It takes =, += and -=, and --update takes an expression");
 }
 
 std::string DoubtOfField(const std::string& option, const std::string& text) {
@@ -96,7 +75,7 @@ std::string DoubtOfField(const std::string& option, const std::string& text) {
 
 std::string DoubtOfCounted(const std::string& option, const std::string& path) {
   if (!model::Number::Parse(path).ok()) return DoubtOfPath(option, path);
-  return NamesAttribute(path, absl::StrCat("The attribute comes first: stock ", path));
+  return NamesAttribute(path, "The attribute comes first, and then the amount");
 }
 
 // For an option that takes one top-level attribute.
@@ -134,17 +113,22 @@ std::string DoubtOfLifetime(const std::string&, const std::string& seconds) {
   return "is over 30 years. It takes seconds from now, and no Unix time";
 }
 
-std::string DoubtOfKeyAttribute(const std::string&, const std::string& text) {
-  const std::string name = text.substr(0, text.rfind(':'));
-  const bool several = name != text && HasAnyOf(name, ":");
-  if (several || !HasAnyOf(name, ",=.[")) return "";
-  return NamesAttribute(name, "A key is a top-level attribute, written as NAME:S or NAME:N");
+std::string DoubtOfKeyAttribute(const std::string& option, const std::string& text) {
+  const bool of_index = option.ends_with("-index");  // INDEX=KEY,KEY
+  const std::string keys = of_index ? text.substr(text.find('=') + 1) : text;
+  const std::string name = keys.substr(0, keys.rfind(':'));
+  const bool several = of_index || (name != keys && HasAnyOf(name, ":"));
+  if (HasAnyOf(name, "\"") || !HasAnyOf(name, several ? ".[" : ",=.[")) return "";
+  return NamesAttribute(name,
+                        "A key is a top-level attribute, written as NAME:S or NAME:N. An odd name "
+                        "needs double quotes: '\"a.b\":S'");
 }
 
 std::string DoubtOfTag(const std::string&, const std::string& text) {
   const size_t equals = text.find('=');
   if (equals == std::string::npos) {
-    return HasAnyOf(text, ":,") ? "is one key without a value. Write KEY=VALUE" : "";
+    return HasAnyOf(text, ":,") ? "is one key without a value. Write KEY=VALUE, or KEY= for none"
+                                : "";
   }
   const size_t comma = text.find_first_of(",; ", equals);
   const bool several = comma != std::string::npos && text.find('=', comma) != std::string::npos;
@@ -157,17 +141,17 @@ std::string DoubtOfTagKey(const std::string&, const std::string& key) {
 
 std::string DoubtOfPrefix(const std::string&, const std::string& prefix) {
   if (!prefix.ends_with('*') && !prefix.ends_with('%')) return "";
-  return "has no wildcards. Leave the last character out";
+  return "has no wildcards. Leave the last character out, or write the prefix in JSON's quotes";
 }
 
 // By the family of commands, and the option.
 const std::map<std::string, Doubt>& Doubts() {
   static const std::map<std::string, Doubt> doubts = {
-      {"item --filter", DoubtOfTest},
-      {"item --if", DoubtOfTest},
-      {"item --set", DoubtOfChange},
-      {"item --add", DoubtOfChange},
-      {"item --delete", DoubtOfChange},
+      {"item --filter", DoubtOfAssignment},
+      {"item --if", DoubtOfAssignment},
+      {"item --set", DoubtOfAssignment},
+      {"item --add", DoubtOfAssignment},
+      {"item --delete", DoubtOfAssignment},
       {"item --remove", DoubtOfPath},
       {"item --fields", DoubtOfField},
       {"item --ttl", DoubtOfLifetime},
@@ -180,20 +164,59 @@ const std::map<std::string, Doubt>& Doubts() {
       {"table --write-behind", DoubtOfNames},
       {"table --partition-key", DoubtOfKeyAttribute},
       {"table --sort-key", DoubtOfKeyAttribute},
+      {"table --global-index", DoubtOfKeyAttribute},
+      {"table --local-index", DoubtOfKeyAttribute},
       {"table --tag", DoubtOfTag},
       {"table tags", DoubtOfTag},
       {"table keys", DoubtOfTagKey}};
   return doubts;
 }
 
-void WarnOfRepeatedPath(const CLI::Option& option) {
-  std::map<std::string, std::string> tests;
+void CheckOneValueEach(const CLI::Option& option) {
+  std::map<std::string, std::string> values;
   for (const std::string& text : option.results()) {
-    const std::string path = PathOfAssignment(text);
-    if (tests.emplace(path, text).first->second == text) continue;
-    return PrintWarning(absl::StrCat("every ", option.get_name(), " must hold, but ", path,
-                                     " has one value. For either, write --where \"", path,
-                                     " IN (1, 'a')\""));
+    const auto [path, sign, value] = CutAssignment(option.get_name(), text);
+    if (!sign.starts_with('=') || values.emplace(path, value).first->second == value) continue;
+    throw CLI::ValidationError(absl::StrCat("every ", option.get_name(), " must hold, but ", path,
+                                            " has one value. For either, write --where ",
+                                            WordForShell(path + " IN (1, 2)")));
+  }
+}
+
+void CheckOption(const std::string& family, const CLI::Option& option) {
+  const std::string name = option.get_name();
+  const auto found = Doubts().find(absl::StrCat(family, " ", name));
+  if (found == Doubts().end()) return;
+  if (name == "--if" || name == "--filter") CheckOneValueEach(option);
+  for (const std::string& value : option.results()) {
+    const std::string doubt = found->second(name, value);
+    if (doubt.empty()) continue;
+    const bool has_way = family == "item" && doubt.starts_with("names the attribute");
+    throw CLI::ValidationError(
+        absl::StrCat(option.nonpositional() ? name + " " : "", WordForShell(value), " ", doubt,
+                     has_way ? ". An expression with --names reaches any name" : ""));
+  }
+}
+
+// The variable for master keys is often set for a whole shell, so only the option counts.
+void CheckEncrypts(const CLI::App& app, const CLI::App& family, const Context& context) {
+  const CLI::App& command =
+      family.get_subcommands().empty() ? family : *family.get_subcommands()[0];
+  const auto has = [&command](const char* name) {
+    const CLI::Option* option = command.get_option_no_throw(name);
+    return option != nullptr && option->count() > 0;
+  };
+  const bool exports = command.get_name() == "export";
+  const bool writes_plain = (exports && !has("--at")) || command.get_name() == "rejoin" ||
+                            has("--save") || has("--on-failure");
+  if (writes_plain && std::ranges::count(app.parse_order(), app.get_option("--master-keys")) > 0) {
+    throw CLI::ValidationError(
+        "--master-keys encrypts only backups, and this command would write plain items");
+  }
+  const bool backs_up = family.get_name() == "backup" && command.get_name() == "create";
+  if ((context.s3_sse + context.s3_sse_kms_key_id).empty() || !(exports || backs_up)) return;
+  if (!command.get_option(exports ? "file" : "path")->as<std::string>().starts_with("s3://")) {
+    throw CLI::ValidationError("--s3-sse encrypts only in S3, and the path lacks s3://");
   }
 }
 
@@ -206,27 +229,21 @@ bool HasTypedForm(const Value& value) {
   return formats::JsonParser().ParseValue(text, Dialect::kTyped).ok();
 }
 
-const api::Table* ExpiringTable(Context& context, const std::string& name) {
-  if (!context.map().ok()) return nullptr;
-  for (const api::Table& table : context.map()->tables()) {
-    if (table.name() == name && !table.ttl_attribute().empty()) return &table;
-  }
-  return nullptr;
-}
-
-void WarnOfExpiryValue(const api::Table& table, const Value& value) {
-  constexpr int64_t kYear5000_s = 95'600'000'000;
+Exit CheckExpiryValue(const api::Table& table, const Value& value) {
+  constexpr int64_t kYear2001_ms = 1'000'000'000'000;
   const uint64_t now_s = NowSeconds();
   int64_t seconds = 0;
   const bool number = value.is(model::Type::kNumber) && value.number().ToInt64(seconds);
-  if (value.is(model::Type::kNull) || (number && seconds == 0)) return;  // Usual for "never".
-  const bool old = seconds < static_cast<int64_t>(now_s - model::kOldestExpirySeconds);
-  const bool expired = model::HasExpired(value, now_s, table.ttl_grace_s());
-  if (!expired && number && !old && seconds < kYear5000_s) return;
-  PrintWarning(absl::StrCat(
+  if (value.is(model::Type::kNull) || (number && seconds <= 0)) return kOk;  // Usual for "never".
+  const bool expires = number && seconds < kYear2001_ms &&
+                       seconds >= static_cast<int64_t>(now_s - model::kOldestExpirySeconds);
+  if (expires && !model::HasExpired(value, now_s, table.ttl_grace_s())) return kOk;
+  const std::string text = absl::StrCat(
       "with ", table.ttl_attribute(), " = ", JsonWriter().Value(value, Dialect::kPlain).text(),
-      expired ? " an item expires at once" : " an item never expires",
-      ". The TTL attribute is a number of seconds since 1970, and now is ", now_s));
+      expires ? " an item expires at once" : " an item would never expire",
+      ". The TTL attribute is a number of seconds since 1970, and now is ", now_s);
+  expires ? PrintWarning(text) : PrintError(text + ". For no expiry, give 0 or leave it out");
+  return expires ? kOk : kRefused;
 }
 
 // Whether a person may have meant the other of 5 and "5", or of true and "true".
@@ -247,66 +264,66 @@ std::vector<Item> FirstItemsOf(Context& context, const std::string& table) {
 
 }  // namespace
 
-void WarnOfOptions(const CLI::App& app) {
+void CheckMeanings(const CLI::App& app, const Context& context) {
   if (app.get_subcommands().empty()) return;
-  const std::string family = app.get_subcommands().front()->get_name();
-  for (const CLI::Option* option : usage::GivenOptions(app)) {
-    const std::string name = option->get_name();
-    const auto found = Doubts().find(absl::StrCat(family, " ", name));
-    if (found == Doubts().end()) continue;
-    if (found->second == DoubtOfTest) WarnOfRepeatedPath(*option);
-    for (const std::string& value : option->results()) {
-      const std::string doubt = value.empty() ? "" : found->second(name, value);
-      if (doubt.empty()) continue;
-      PrintWarning(
-          absl::StrCat(option->nonpositional() ? name + " " : "", "'", value, "' ", doubt));
-    }
-  }
+  const CLI::App& family = *app.get_subcommands().front();
+  for (const CLI::Option* option : usage::GivenOptions(app))
+    CheckOption(family.get_name(), *option);
+  CheckEncrypts(app, family, context);
 }
 
-bool WarnIfTyped(const Context& context, std::string_view what, const Value& value) {
-  if (context.typed || !HasTypedForm(value)) return false;
-  PrintWarning(absl::StrCat(std::string(what), " is read as a map with the member \"",
-                            value.map().begin()->first, "\". For DynamoDB's JSON, add --typed"));
-  return true;
+absl::Status CheckNotTyped(const Context& context, std::string_view what, const Value& value) {
+  if (context.typed || !HasTypedForm(value)) return absl::OkStatus();
+  const std::string member(value.map().begin()->first);
+  return absl::InvalidArgumentError(
+      absl::StrCat(std::string(what), " would be a map with the member \"", member,
+                   "\". For DynamoDB's JSON, add --typed. With it, such a map is {\"M\":{\"",
+                   member, "\":...}}"));
 }
 
-bool WarnIfTyped(const Context& context, std::string_view what, const Item& item) {
+absl::Status CheckNotTyped(const Context& context, std::string_view what, const Item& item) {
   for (const auto& [name, value] : item) {
     if (context.typed || !HasTypedForm(value)) continue;
-    return WarnIfTyped(context, absl::StrCat(std::string(what), ": \"", name, "\""), value);
+    return CheckNotTyped(context, absl::StrCat(std::string(what), ": \"", name, "\""), value);
   }
-  return false;
+  return absl::OkStatus();
 }
 
-void WarnOfExpiry(Context& context, const std::string& table, const Item& item) {
-  const api::Table* found = ExpiringTable(context, table);
-  const Value* value = found == nullptr ? nullptr : item.Find(found->ttl_attribute());
-  if (value != nullptr) WarnOfExpiryValue(*found, *value);
+bool Passes(const absl::Status& check) {
+  if (!check.ok()) PrintError(std::string(check.message()));
+  return check.ok();
 }
 
-void WarnOfExpiry(Context& context, const std::string& table, const Update& update) {
+Exit CheckExpiry(Context& context, const std::string& table, const Item& item) {
+  if (!context.map().ok()) return Report(context, context.map().failure());
+  const auto& tables = context.map()->tables();
+  const auto found = std::ranges::find(tables, table, &api::Table::name);
+  if (found == tables.end() || found->ttl_attribute().empty()) return kOk;
+  const Value* value = item.Find(found->ttl_attribute());
+  return value == nullptr ? kOk : CheckExpiryValue(*found, *value);
+}
+
+Exit CheckExpiry(Context& context, const std::string& table, const Update& update) {
   Item constants;
   for (const auto& set : update.proto().set()) {
     const absl::StatusOr<Value> value = model::DecodeValue(set.value().operand().value());
     if (value.ok() && set.path().steps_size() == 1)
       constants.Set(set.path().steps(0).name(), *value);
   }
-  if (!constants.empty()) WarnOfExpiry(context, table, constants);
+  return constants.empty() ? kOk : CheckExpiry(context, table, constants);
 }
 
-void WarnOfOtherType(Context& context, const std::string& table, const api::Path& path,
-                     model::Type wanted, std::string_view advice) {
+std::string OtherTypeOf(Context& context, const std::string& table, const api::Path& path,
+                        model::Type wanted) {
   std::set<model::Type> types;
   for (const Item& item : FirstItemsOf(context, table)) {
     if (const Value* value = expression::FindPath(path, item)) types.insert(value->type());
   }
   types.erase(model::Type::kNull);
-  if (types.empty() || types.contains(wanted)) return;
-  PrintWarning(absl::StrCat(DottedPath(path), " has the type ",
-                            std::string(model::TypeName(*types.begin())),
-                            " in the first items, not ", std::string(model::TypeName(wanted)), ". ",
-                            std::string(advice)));
+  if (types.empty() || types.contains(wanted)) return "";
+  return absl::StrCat(DottedPath(path), " has the type ",
+                      std::string(model::TypeName(*types.begin())), " in the first items, not ",
+                      std::string(model::TypeName(wanted)));
 }
 
 void WarnOfComparedTypes(Context& context, const std::string& table, const api::Condition& filter) {
@@ -319,8 +336,8 @@ void WarnOfComparedTypes(Context& context, const std::string& table, const api::
     const absl::StatusOr<Value> value = model::DecodeValue(right->value());
     if (!left->has_path() || !value.ok() || !HasTwin(*value)) continue;
     if (sampled++ == kSampledPathsLimit) return;
-    WarnOfOtherType(context, table, left->path(), value->type(),
-                    "Only a string has quotes: --where \"zip = '53111' AND total = 5\"");
+    const std::string other = OtherTypeOf(context, table, left->path(), value->type());
+    if (!other.empty()) PrintWarning(other + ". Only a string has quotes");
   }
 }
 

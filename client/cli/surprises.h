@@ -1,5 +1,4 @@
-// Warnings of input that is valid, but most likely means something else than its writer thinks.
-// Scripts may rely on such input, so the command still runs, and its output and exit code stay.
+// Refuses input that is valid, but most likely means something else than its writer thinks.
 // For the main thread.
 #pragma once
 
@@ -14,22 +13,27 @@
 
 namespace fastpath::client::cli {
 
-// Looks at the names, paths and tags in all options of the parsed command line.
-void WarnOfOptions(const CLI::App& app);
+// Looks at the names, paths and tags in all options of the parsed command line, and at options for
+// encryption that the command would ignore. Throws a CLI::ValidationError.
+void CheckMeanings(const CLI::App& app, const Context& context);
 
-// For a map, or a value in one, that has the form of typed JSON but was read as plain JSON. `what`
-// names the option or item. Returns whether it warned.
-bool WarnIfTyped(const Context& context, std::string_view what, const Value& value);
-bool WarnIfTyped(const Context& context, std::string_view what, const Item& item);
+// Fails for a map, or a value in one, that has the form of typed JSON but was read as plain JSON.
+// `what` names the option or item.
+absl::Status CheckNotTyped(const Context& context, std::string_view what, const Value& value);
+absl::Status CheckNotTyped(const Context& context, std::string_view what, const Item& item);
+bool Passes(const absl::Status& check);  // Otherwise it prints the error.
 
-// For a value of the table's TTL attribute that has passed, or that never expires.
-void WarnOfExpiry(Context& context, const std::string& table, const Item& item);
-void WarnOfExpiry(Context& context, const std::string& table, const Update& update);
+// Before a write: refuses a value of the table's TTL attribute with which the item would never
+// expire, and warns of one that has passed.
+Exit CheckExpiry(Context& context, const std::string& table, const Item& item);
+Exit CheckExpiry(Context& context, const std::string& table, const Update& update);
 
-// Reads a few items, and warns if the attribute has another type than `wanted` in all that have it.
-void WarnOfOtherType(Context& context, const std::string& table, const api::Path& path,
-                     model::Type wanted, std::string_view advice);
-// After a search that found nothing: does so for values like 5 and "5" in the filter.
+// Reads a few items. Returns the attribute with its type, if it is not `wanted` in any that has it.
+// Otherwise "".
+std::string OtherTypeOf(Context& context, const std::string& table, const api::Path& path,
+                        model::Type wanted);
+// After a search by an expression found nothing: warns of values like 5 and "5" in it. DynamoDB's
+// language keeps DynamoDB's meaning.
 void WarnOfComparedTypes(Context& context, const std::string& table, const api::Condition& filter);
 
 }  // namespace fastpath::client::cli

@@ -26,8 +26,6 @@ using IndexSizes = std::map<std::string, IndexSizeAnswer>;
 constexpr char kCounterHelp[] =
     "NAME,NAME: attributes whose increments add up over regions; this cannot be undone";
 
-constexpr char kNoPauseHelp[] = "At a terminal, do not pause before items are lost";
-
 void DescribeRegionSettings(JsonWriter& json, const api::Table& table) {
   if (!table.counters().empty()) {
     json.Name("counters").BeginArray();
@@ -231,7 +229,7 @@ Exit ChangeTable(Context& context, const UpdateArguments& arguments) {
   Client& client = context.client();
   Exit exit = CheckKeepsProtection(context, arguments);
   if (exit == kOk && arguments.sets_ttl() && !arguments.no_ttl && !arguments.yes) {
-    PauseBeforeExpiry(context, arguments.name, arguments.ttl, arguments.ttl_grace_s);
+    exit = ConfirmExpiry(context, arguments.name, arguments.ttl, arguments.ttl_grace_s);
   }
   if (exit == kOk && (arguments.writes.any() || arguments.budget.any())) {
     const std::optional<api::Table> table = Describe(context, arguments.name, exit);
@@ -262,12 +260,17 @@ Exit ChangeTable(Context& context, const UpdateArguments& arguments) {
 }
 
 Exit Untag(Context& context, const UpdateArguments& arguments) {
-  const auto table = context.client().UntagTable(arguments.name, arguments.words).Wait();
-  if (table.ok() && !table->counters().empty() &&
-      std::ranges::count(arguments.words, std::string(partition::kCountersTag)) > 0) {
-    PrintNote("warning: the table keeps its counters, since they cannot be removed");
+  if (std::ranges::count(arguments.words, std::string(partition::kCountersTag)) > 0) {
+    Exit exit = kOk;
+    const std::optional<api::Table> table = Describe(context, arguments.name, exit);
+    if (!table) return exit;
+    if (!table->counters().empty()) {
+      return Report(context, {Outcome::kRefused, api::INVALID,
+                              "the table keeps its counters, since they cannot be removed"});
+    }
   }
-  return PrintTable(context, table, "untagged");
+  return PrintTable(context, context.client().UntagTable(arguments.name, arguments.words).Wait(),
+                    "untagged");
 }
 
 Exit SetKeysOfNew(Context& context, const CreateArguments& arguments, api::Table& table) {
@@ -320,12 +323,8 @@ Exit Create(Context& context, const CreateArguments& arguments) {
   return exit == kOk ? MakeChanges(context, changes) : exit;
 }
 
-// A script's unset variable must not leave an attribute undeclared, which would lose increments.
 void AddCounterOption(CLI::App& command, std::vector<std::string>& counters) {
-  const auto has_name = [](const std::string& text) {
-    return model::SplitList({text}).empty() ? "it names no attribute" : "";
-  };
-  command.add_option("--counter", counters, kCounterHelp)->allow_extra_args(false)->check(has_name);
+  command.add_option("--counter", counters, kCounterHelp)->allow_extra_args(false);
 }
 
 CLI::Option* AddGraceOption(CLI::App& command, std::optional<uint32_t>& grace_s) {
@@ -375,7 +374,8 @@ void AddChangeCommands(CLI::App& table, Context& context, Exit& exit) {
   sub->add_flag("--no-sql-copy", update->writes.no_sql_copy,
                 "Keep no journal for a copy in PostgreSQL. For a table whose pair is gone");
   AddBudgetSettings(*sub, update->budget);
-  sub->add_flag("-y,--yes", update->yes, kNoPauseHelp);
+  sub->add_flag("-y,--yes", update->yes,
+                "Do not ask, even if items expire at once; a script needs it for that");
   sub->callback([&, update] {
     if (update->protection.empty() && !update->sets_ttl() && !update->project &&
         update->counters.empty() && !update->writes.any() && !update->budget.any()) {
@@ -430,7 +430,6 @@ void AddTableCommands(CLI::App& app, Context& context, Exit& exit) {
   sub->add_option(
          "--like", create->like,
          "Copy the keys and indexes of this table, or of table describe's output: @FILE or -")
-      ->check([](const std::string& text) { return text.empty() ? "it is empty" : ""; })
       ->excludes("--partition-key", "--sort-key");
   sub->add_option("--ttl", create->ttl,
                   "The attribute with the second (Unix time) at which an item expires");
@@ -462,9 +461,9 @@ void AddTableCommands(CLI::App& app, Context& context, Exit& exit) {
   sub = table->add_subcommand("delete", "Delete a table and its items");
   sub->add_option("name", *name, "The table")->required();
   auto yes = std::make_shared<bool>(false);
-  sub->add_flag("-y,--yes", *yes, kNoPauseHelp);
+  sub->add_flag("-y,--yes", *yes, "At a terminal, do not ask");
   sub->callback([&, name, yes] {
-    if (!*yes) PauseBeforeDeletion(context, *name);
+    if (exit = *yes ? kOk : ConfirmDeletion(context, *name); exit != kOk) return;
     CallOptions options;
     if (app.count("--timeout") == 0) {  // The archiver of a node that has just started waits 45 s.
       const Result<api::Table> known =

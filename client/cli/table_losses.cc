@@ -1,11 +1,5 @@
 #include "client/cli/table_losses.h"
 
-#include <unistd.h>
-
-#include <algorithm>
-#include <chrono>
-#include <thread>
-
 #include "absl/strings/str_cat.h"
 #include "client/cli/progress.h"
 #include "client/pages.h"
@@ -14,33 +8,21 @@
 namespace fastpath::client::cli {
 namespace {
 
-constexpr std::chrono::seconds kLossPause(5);
 constexpr double kLossCountLimit_s = 10;
+// The nodes' clocks may be ahead, and the change takes effect a moment after the count.
+constexpr uint64_t kExpiryMargin_s = 6;
 
-void PauseForCtrlC(const std::string& loss) {
-  PrintNote(absl::StrCat(loss, ". Ctrl-C within ", kLossPause.count(), " s cancels."));
-  std::this_thread::sleep_for(kLossPause);
-}
-
-// Includes the items that expire during the pause.
 Condition ExpiresNow(const std::string& attribute, uint32_t grace_s) {
   const uint64_t now_s = NowSeconds();
   const Attr time(Path({attribute}));
-  return time >= now_s - model::kOldestExpirySeconds &&
-         time < now_s + static_cast<uint64_t>(kLossPause.count()) + 1 - grace_s;
+  return time >= now_s - model::kOldestExpirySeconds && time < now_s + kExpiryMargin_s - grace_s;
 }
 
-}  // namespace
-
-void PauseBeforeExpiry(Context& context, const std::string& table, const std::string& attribute,
-                       std::optional<uint32_t> grace_s) {
-  if (!IsTerminal(STDERR_FILENO)) return;
-  const Result<api::Table> known = context.client().DescribeTable(table).Wait();
-  if (!known.ok()) return;  // The change itself will report that.
-  const std::string& name = attribute.empty() ? known->ttl_attribute() : attribute;
-  const uint32_t grace = grace_s.value_or(known->ttl_grace_s());
-  if (name.empty() || (name == known->ttl_attribute() && grace >= known->ttl_grace_s())) return;
-  Pages pages(context.client(), table, ScanOptions().Filter(ExpiresNow(name, grace)).CountOnly());
+// A sentence for people. Empty: no item would expire now.
+std::string LossByExpiry(Context& context, const api::Table& table, const std::string& name,
+                         uint32_t grace) {
+  Pages pages(context.client(), table.name(),
+              ScanOptions().Filter(ExpiresNow(name, grace)).CountOnly());
   Progress progress("counting", 0, false);
   uint64_t expiring = 0, examined = 0;
   std::string problem;
@@ -51,27 +33,46 @@ void PauseBeforeExpiry(Context& context, const std::string& table, const std::st
     progress.Show(examined += page.ok() ? page->scanned_count : 0, 0);
   }
   progress.Clear();
-  if (pages.done() && expiring == 0) return;
-  const std::string place = context.place() + (known->has_regions() ? " and its regions" : "");
+  const bool whole = pages.done() && problem.empty();
+  if (whole && expiring == 0) return "";
+  const std::string place = context.place() + (table.has_regions() ? " and its regions" : "");
   if (examined == 0) {
-    return PauseForCtrlC(absl::StrCat("The items on ", place, " cannot be counted", problem,
-                                      ". Those whose ", name, " has passed would expire now"));
+    return absl::StrCat("The items on ", place, " cannot be counted", problem, ". Those whose ",
+                        name, " has passed would expire now");
   }
-  PauseForCtrlC(absl::StrCat(Thousands(expiring), " of ", pages.done() ? "" : "the first ",
-                             Thousands(examined), " items on ", place, " would expire now",
-                             pages.done() ? "" : ", and the others were not counted", problem));
+  return absl::StrCat(Thousands(expiring), " of ", whole ? "" : "the first ", Thousands(examined),
+                      " items on ", place, " would expire now",
+                      whole ? "" : ", and the others were not counted", problem);
 }
 
-void PauseBeforeDeletion(Context& context, const std::string& table) {
-  if (!IsTerminal(STDERR_FILENO)) return;
+}  // namespace
+
+Exit ConfirmExpiry(Context& context, const std::string& table, const std::string& attribute,
+                   std::optional<uint32_t> grace_s) {
+  Exit exit = kOk;
+  const std::optional<api::Table> known = Describe(context, table, exit);
+  if (!known) return exit;
+  const std::string& name = attribute.empty() ? known->ttl_attribute() : attribute;
+  const uint32_t grace = grace_s.value_or(known->ttl_grace_s());
+  if (name.empty() || (name == known->ttl_attribute() && grace >= known->ttl_grace_s())) return kOk;
+  const std::string loss = LossByExpiry(context, *known, name, grace);
+  if (loss.empty()) return kOk;
+  if (CanAsk()) return Ask(loss + ". Go on?");
+  PrintError(loss + ". Nothing was changed: without a terminal, add --yes");
+  return kUsage;
+}
+
+Exit ConfirmDeletion(Context& context, const std::string& table) {
+  if (!CanAsk()) return kOk;
   const Result<api::Table> known = context.client().DescribeTable(table).Wait();
-  if (!known.ok() || known->deletion_protection()) return;
+  if (!known.ok() && known.code() != api::ACCESS_DENIED) return Report(context, known.failure());
+  if (known.ok() && known->deletion_protection()) return kOk;  // The cluster will refuse.
   const Result<api::TableSizeResult> size = context.client().TableSize(table).Wait();
-  if (size.ok() && size->exact() && size->items() == 0) return;
+  if (size.ok() && size->exact() && size->items() == 0) return kOk;
   const std::string count =
       size.ok() ? (size->exact() ? "" : "About ") + Thousands(size->items()) : "All";
-  PauseForCtrlC(
-      absl::StrCat(count, " items of ", table, " on ", context.place(), " would be deleted"));
+  return Ask(absl::StrCat(count, " items of ", table, " on ", context.place(),
+                          " would be deleted. Go on?"));
 }
 
 }  // namespace fastpath::client::cli

@@ -1,5 +1,5 @@
-// At a terminal, changes of a table that would destroy items say how many, and leave some seconds
-// for Ctrl-C. They ask nothing, since scripts run at terminals too. For the main thread.
+// Changes of a table that would destroy items say how many, and ask. Each function returns kOk if
+// the change may go on, and otherwise has printed why not. For the main thread.
 #pragma once
 
 #include <cstdint>
@@ -10,9 +10,11 @@
 
 namespace fastpath::client::cli {
 
-// An empty `attribute` or an absent `grace_s` stands for the table's present one.
-void PauseBeforeExpiry(Context& context, const std::string& table, const std::string& attribute,
-                       std::optional<uint32_t> grace_s);
-void PauseBeforeDeletion(Context& context, const std::string& table);
+// Without a terminal it refuses, if items would expire now. An empty `attribute` or an absent
+// `grace_s` stands for the table's present one.
+Exit ConfirmExpiry(Context& context, const std::string& table, const std::string& attribute,
+                   std::optional<uint32_t> grace_s);
+// A script that deletes a table means that, so this asks only at a terminal.
+Exit ConfirmDeletion(Context& context, const std::string& table);
 
 }  // namespace fastpath::client::cli

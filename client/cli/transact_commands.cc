@@ -168,20 +168,15 @@ bool AddWrite(Context& context, const Part& part, TransactWrite& transaction, Ex
   if (part.kind == "Put") {
     absl::StatusOr<Item> item =
         formats::JsonParser().ParseItem(RawOf(part, "item"), context.dialect());
-    if (item.ok()) {
-      WarnIfTyped(context, "the item", *item);
-      WarnOfExpiry(context, understood->table, *item);
-      transaction.Put(understood->table, *item, std::move(only_if));
-      return true;
-    }
-    PrintError(absl::StrCat("item: ", item.status().message()));
-    exit = kRefused;
-    return false;
+    if (!item.ok()) PrintError(absl::StrCat("item: ", item.status().message()));
+    const bool read = item.ok() && Passes(CheckNotTyped(context, "the item", *item));
+    exit = read ? CheckExpiry(context, understood->table, *item) : kRefused;
+    if (exit == kOk) transaction.Put(understood->table, *item, std::move(only_if));
+    return exit == kOk;
   }
   std::optional<Key> key = ParseJsonKey(context, understood->table, RawOf(part, "key"), exit);
   if (!key) return false;
   if (part.kind == "Update") {
-    WarnOfExpiry(context, understood->table, understood->expressions.update);
     transaction.Update(*key, understood->expressions.update, std::move(only_if));
   } else if (part.kind == "Delete") {
     transaction.Delete(*key, std::move(only_if));

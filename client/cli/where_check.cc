@@ -86,7 +86,9 @@ Result<Nothing> ReadWhile(std::vector<Pages> reads,
 
 }  // namespace
 
-WhereCheck::WhereCheck(const Conjuncts& where) {
+WhereCheck::WhereCheck(Conjuncts where, const Conjuncts& short_tests)
+    : has_short_tests_(!short_tests.empty()) {
+  where.insert(where.end(), short_tests.begin(), short_tests.end());
   if (where.empty()) return;
   where_ = partiql::AllOf(where);
   values_ = ValueTestsOf(where_);
@@ -249,21 +251,26 @@ std::string WhereCheck::Mistake() const {
 Exit WhereCheck::Verdict() const {
   const std::string mistake = examined_ ? Mistake() : "";
   if (mistake.empty()) return kOk;
-  PrintError("--where: " + mistake);
+  PrintError((has_short_tests_ ? "" : "--where: ") + mistake);
+  if (has_short_tests_) {
+    PrintNote(R"(That is the language of --where. In --filter and --if, a string is 'zip="5"'.)");
+  }
   return kRefused;
 }
 
-bool CheckWhereOfKey(Context& context, const Key& key, const std::string& where) {
-  return WhereCheck(ParseWhereOption(where).value_or(Conjuncts())).ExamineItem(context, key) == kOk;
+bool CheckWhereOfKey(Context& context, const Key& key, const std::string& where,
+                     const Conjuncts& short_tests) {
+  WhereCheck check(ParseWhereOption(where).value_or(Conjuncts()), short_tests);
+  return check.ExamineItem(context, key) == kOk;
 }
 
 bool CheckWhereOfPut(Context& context, const std::string& table, const Item& item,
-                     const std::string& where) {
-  if (where.empty()) return true;
+                     const std::string& where, const Conjuncts& short_tests) {
+  if (where.empty() && short_tests.empty()) return true;
   const Result<api::Table> described = context.client().DescribeTable(table).Wait();
   const bool has_key = described.ok() && model::KeyOfItem(*described, model::EncodeItem(item)).ok();
-  return !has_key || CheckWhereOfKey(context, KeyOfBulkItem(*described, item),
-                                     where);  // The put says what is wrong.
+  if (!has_key) return true;  // The put says what is wrong.
+  return CheckWhereOfKey(context, KeyOfBulkItem(*described, item), where, short_tests);
 }
 
 }  // namespace fastpath::client::cli

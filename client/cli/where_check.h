@@ -20,7 +20,8 @@ namespace fastpath::client::cli {
 
 class WhereCheck {
  public:
-  explicit WhereCheck(const Conjuncts& where);
+  // `short_tests` are those of --filter or --if.
+  explicit WhereCheck(Conjuncts where, const Conjuncts& short_tests = {});
 
   // The reads of all whole items that the command will examine. A limit of 0 is none.
   using Reads = std::function<std::vector<Pages>(const Condition& filter, uint32_t limit)>;
@@ -54,6 +55,7 @@ class WhereCheck {
   Condition FilterForDoubts(const model::KeySchema& keys) const;
   std::string Mistake() const;
 
+  const bool has_short_tests_;
   api::Condition where_;
   std::vector<ValueTest> values_;
   std::map<std::string, Tested> tested_;  // By their dotted paths.
@@ -72,8 +74,9 @@ Options ProbeOptions(Options options, const api::Index* index, const Condition& 
 }
 
 // For the write of one item. `where` is the option's valid text, or empty.
-bool CheckWhereOfKey(Context& context, const Key& key, const std::string& where);
+bool CheckWhereOfKey(Context& context, const Key& key, const std::string& where,
+                     const Conjuncts& short_tests);
 bool CheckWhereOfPut(Context& context, const std::string& table, const Item& item,
-                     const std::string& where);
+                     const std::string& where, const Conjuncts& short_tests);
 
 }  // namespace fastpath::client::cli

@@ -15,6 +15,7 @@
 #include "absl/strings/str_split.h"
 #include "client/usage/guess.h"
 #include "client/usage/help.h"
+#include "client/usage/values.h"
 #include "partition/model/printable.h"
 
 namespace fastpath::usage {
@@ -259,48 +260,6 @@ void PrintUsageLine(const std::string& text) {
   std::fprintf(stderr, "%s\n", model::Printable(text).c_str());
 }
 
-// ------------------------------------------------------------------- warnings
-
-// Returns "" if the value means what it says.
-std::string DoubtOf(const CLI::App& app, const CLI::Option& option, const std::string& value) {
-  const std::string name = option.get_name(), type = option.get_type_name();
-  const bool integer = type.starts_with("UINT") || type.starts_with("INT");
-  if (value.empty()) {
-    return absl::StrCat(name, " is empty. Is a variable unset? If not, leave it out");
-  }
-  if (option.nonpositional() && value.starts_with("--") && OptionIn(TreeOf(app), value)) {
-    return absl::StrCat(name, " takes ", value, " for its value. Is a variable unset?");
-  }
-  if (integer && value.size() > 1 && value[0] == '0' && absl::ascii_isdigit(value[1]) &&
-      value.find_first_not_of('0') < value.size() - 1) {
-    return absl::StrCat(name, " ", value, " is read as an octal number. Write ",
-                        value.substr(value.find_first_not_of('0')));
-  }
-  if (type.starts_with("UINT") && value[0] == '-') {
-    return absl::StrCat(name, " ", value, " is read as a huge number. It cannot be negative");
-  }
-  return "";
-}
-
-void WarnOfValues(const CLI::App& app, std::span<const char* const> words) {
-  for (const CLI::Option* option : GivenOptions(app)) {
-    for (const std::string& value : option->results()) {
-      const std::string doubt = DoubtOf(app, *option, value);
-      if (!doubt.empty()) PrintUsageLine("warning: " + doubt);
-    }
-  }
-  for (const std::string word : words) {
-    if (word == "--") break;
-    if (!word.starts_with("--") || word.find('=') != word.size() - 1) continue;
-    const CLI::Option* option = OptionIn(TreeOf(app), word.substr(0, word.size() - 1));
-    if (option == nullptr) continue;
-    const bool flag = option->get_items_expected_min() == 0;
-    PrintUsageLine(absl::StrCat("warning: ", word, " is empty, so it ",
-                                flag ? "is switched on" : "takes the next word for its value",
-                                ". Is a variable unset?"));
-  }
-}
-
 // ----------------------------------------------------------------- completion
 
 // As a shell cuts them, but nothing is expanded. The last word may be empty, or lack its quote.
@@ -405,8 +364,9 @@ Parsed Parse(CLI::App& app, int argc, const char* const* argv) {
 Parsed Parse(CLI::App& app, int argc, const char* const* argv, const Extras& extras) {
   SetHelp(app, extras.examples);
   app.parse_complete_callback([&app, argc, argv, before = extras.before_command] {
-    WarnOfValues(app, {argv + 1, argv + argc});
+    CheckValues(app, argc, argv);
     if (before) before();
+    CheckVariables(app);  // A profile may have replaced them.
   });
   try {
     app.parse(argc, argv);

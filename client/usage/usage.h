@@ -16,7 +16,7 @@ enum class Parsed {
   kWrong,    // An error is on stderr. No command has run.
 };
 
-// It warns of values that an unset variable or a leading zero has changed.
+// It also refuses empty and misread values (values.h).
 Parsed Parse(CLI::App& app, int argc, const char* const* argv);
 
 struct Extras {

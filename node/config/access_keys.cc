@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "node/config/text_file.h"
+#include "partition/model/shell_word.h"
 
 namespace fastpath::node {
 namespace {
@@ -21,8 +22,9 @@ absl::Status ReadAccessKeys(const std::string& file, AccessKeys& keys) {
   const bool writable = info.st_uid == geteuid() && (info.st_mode & S_IWUSR) != 0;
   const mode_t forbidden = S_IRWXO | (writable ? S_IRWXG : S_IWGRP | S_IXGRP);
   if ((info.st_mode & forbidden) != 0) {
-    return absl::InvalidArgumentError(absl::StrCat(
-        file, " holds access keys, and others than its owner may read it: chmod go= ", file));
+    return absl::InvalidArgumentError(
+        absl::StrCat(file, " holds access keys, and others than its owner may read it: chmod go= ",
+                     model::WordForShell(file)));
   }
   if (info.st_size > static_cast<off_t>(kFileBytes)) {
     return absl::InvalidArgumentError(absl::StrCat(file, " is too large"));

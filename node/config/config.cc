@@ -16,10 +16,12 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "client/usage/values.h"
 #include "node/config/keys.h"
 #include "node/config/loopback.h"
 #include "node/config/region.h"
 #include "node/config/text_file.h"
+#include "partition/model/shell_word.h"
 #include "partition/model/text_list.h"
 #include "partition/placement/rows.h"
 #include "partition/protocol/host_port.h"
@@ -270,8 +272,8 @@ absl::Status CheckSecrecy(const std::string& file, const Config& config) {
     return absl::OkStatus();
   }
   if ((info.st_mode & S_IRWXO) == 0) return absl::OkStatus();
-  return absl::InvalidArgumentError(
-      absl::StrCat(file, " holds access keys, and everybody may read it: chmod o= ", file));
+  return absl::InvalidArgumentError(absl::StrCat(
+      file, " holds access keys, and everybody may read it: chmod o= ", model::WordForShell(file)));
 }
 
 // Adds the key's flag to `app`. Parsing then stores the flag's value in the key's field.
@@ -419,6 +421,8 @@ CommandLine ParseCommandLine(int argc, const char* const* argv, const char* vers
   }
   try {
     app.parse(argc, argv);
+    usage::CheckValues(app, argc, argv);
+    usage::CheckVariables(app);
   } catch (const CLI::ParseError& error) {
     std::ostringstream out;
     std::ostringstream err;

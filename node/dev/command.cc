@@ -18,7 +18,9 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "client/usage/values.h"
 #include "node/config/loopback.h"
+#include "partition/model/shell_word.h"
 #include "partition/model/ttl_setting.h"
 #include "partition/protocol/host_port.h"
 
@@ -88,11 +90,9 @@ void AddDevFlags(CLI::App& app, DevFlags& flags, DevCommandLine& line) {
       ->check([](const std::string& host) {
         return HostOfFlag(host) ? "" : "it must be an IP address, such as 127.0.0.1 or 0.0.0.0";
       });
-  // A script's unset variable must not make the data temporary.
   app.add_option("--data", config.data,
                  "keep the data in this folder, which must be new, empty or made by fastpathd dev "
-                 "(default: a temporary one in $TMPDIR)")
-      ->check([](const std::string& data) { return data.empty() ? "it is empty" : ""; });
+                 "(default: a temporary one in $TMPDIR)");
   app.add_option(
          "--http-port", flags.http_port,
          "port of the console and the metrics (default: 7402 beside port 8000, or a free one)")
@@ -190,10 +190,8 @@ std::string Dialled(const std::string& bound) {
   return parts.host == "::" ? "[::1]:" + parts.port : bound;
 }
 
-// In zsh the brackets of an IPv6 address need quotes.
 std::string ExportLine(const char* name, const std::string& value) {
-  const char* quote = value.find('[') == std::string::npos ? "" : "'";
-  return absl::StrCat("export ", name, "=", quote, value, quote, "\n");
+  return absl::StrCat("export ", name, "=", model::WordForShell(value), "\n");
 }
 
 std::string ExportLines(const Addresses& addresses) {
@@ -216,6 +214,7 @@ DevCommandLine ParseDevCommandLine(int argc, const char* const* argv) {
   AddDevFlags(app, flags, line);
   try {
     app.parse(argc, argv);
+    usage::CheckValues(app, argc, argv);
     if (HasEqualPorts(flags)) {
       throw CLI::ValidationError("--port, --http-port and --client-port must differ");
     }

@@ -18,6 +18,7 @@
 #include "client/aws/temporary_keys.h"
 #include "client/backup/encrypted_store.h"
 #include "client/backup/s3/s3_store.h"
+#include "partition/model/shell_word.h"
 
 namespace fastpath::node {
 namespace {
@@ -68,8 +69,8 @@ absl::StatusOr<aws::KeySource> KeysOfCredentialsFile(const S3Config& config) {
   }
   struct stat about = {};
   if (stat(config.credentials_file.c_str(), &about) == 0 && (about.st_mode & S_IRWXO) != 0) {
-    return WrongStorageKey("s3.credentials_file",
-                           "everybody may read it: chmod o= " + config.credentials_file);
+    return WrongStorageKey("s3.credentials_file", "everybody may read it: chmod o= " +
+                                                      model::WordForShell(config.credentials_file));
   }
   return credentials;
 }

@@ -12,6 +12,7 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "client/internal/core.h"
+#include "client/internal/io/variables.h"
 #include "node/environment/identity.h"
 #include "node/io/backup_storage.h"
 #include "node/io/clock.h"
@@ -33,7 +34,7 @@ std::string PodVariable(const char* name) {
 absl::Status ReadPodSwitch(const char* name, bool& on) {
   const std::string value = PodVariable(name);
   on = value == "1";
-  if (on || value.empty() || value == "0") return absl::OkStatus();
+  if (on || value == "0" || std::getenv(name) == nullptr) return absl::OkStatus();
   return absl::InvalidArgumentError(absl::StrCat(name, " must be 1 or 0"));
 }
 
@@ -137,6 +138,8 @@ absl::Status CheckRegionLogin(const RegionOptions& region, const std::string& na
 }
 
 }  // namespace
+
+void UnsetEmptyClientVariables() { client::internal::UnsetEmptyVariables(); }
 
 absl::StatusOr<PodSettings> ReadPodSettings() {
   PodSettings settings;

@@ -11,6 +11,10 @@
 
 namespace fastpath::node {
 
+// A node's own clients would refuse these variables, although the configuration has their settings.
+// Call it before any thread starts.
+void UnsetEmptyClientVariables();
+
 struct PodSettings {
   bool ready_with_data = false;
   bool pin_address = false;

@@ -11,6 +11,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_split.h"
 #include "absl/time/time.h"
+#include "client/usage/values.h"
 #include "node/environment/identity.h"
 #include "node/io/clock.h"
 #include "node/io/crash_file.h"
@@ -193,6 +194,7 @@ int RunRecover(int argc, const char* const* argv) {
                "start groups that no folder has without their items");
   try {
     app.parse(argc, argv);
+    usage::CheckValues(app, argc, argv);
   } catch (const CLI::ParseError& error) {
     return app.exit(error) == 0 ? 0 : 2;
   }

@@ -35,8 +35,9 @@ def write_private(path, text):
 
 
 def start(node, key, *arguments, **options):
+    keyless = {name: value for name, value in os.environ.items() if not name.startswith("FASTPATH_KEY")}
     return subprocess.Popen([BIN / "fastpath", "--endpoints", node.endpoint, "--timeout", str(TIMEOUT_S), *arguments], text=True,
-                            env={**os.environ, "FASTPATH_KEY": key or "", "FASTPATH_KEY_FILE": ""}, **options)
+                            env={**keyless, "FASTPATH_KEY": key} if key else keyless, **options)
 
 
 def run(node, key, *arguments):

@@ -429,7 +429,7 @@ TEST_F(CliTest, WhatIsWrongWithATransactionIsNamedAndNothingIsSent) {
   EXPECT_EQ(server.writes(), 0u);
   EXPECT_THAT(Fastpath("transact write", "echo |").out, HasSubstr("at least one item"));
   EXPECT_EQ(Fastpath("transact write --file /no/such/file").code, 1);
-  EXPECT_EQ(Fastpath("transact write --token ''", "echo '" + good + "' |").code, 1);
+  EXPECT_EQ(Fastpath("transact write --token ''", "echo '" + good + "' |").code, 2);
   EXPECT_EQ(Fastpath("transact").code, 2);
   EXPECT_THAT(Fastpath("transact write --help").out, HasSubstr("Example: sell two of p1"));
 }
@@ -456,7 +456,7 @@ TEST_F(CliTest, TtlSetsTheTablesAttribute) {
   CreateTable();
   EXPECT_EQ(Fastpath(R"(item put books '{"id":"a"}' --ttl 60)").code, 0);
   EXPECT_THAT(Fastpath(R"(item get books --key '"a"')").out, HasSubstr("\"expires\": "));
-  EXPECT_THAT(Fastpath(R"(item put books '{"id":"a"}' --ttl 1e19)").out, HasSubstr("too many"));
+  EXPECT_THAT(Fastpath(R"(item put books '{"id":"a"}' --ttl 1e19)").out, HasSubstr("30 years"));
 }
 
 TEST_F(CliTest, WrongIndexOptionsAreNamed) {

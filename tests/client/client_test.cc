@@ -372,6 +372,17 @@ TEST(ClientConnect, RefusesWrongOptions) {
   EXPECT_TRUE(Client::Connect().ok());
 }
 
+TEST(ClientConnect, RefusesEmptyVariables) {
+  for (const std::string name : {"FASTPATH_ENDPOINTS", "FASTPATH_CLUSTER_ID", "FASTPATH_ADDRESSES",
+                                 "FASTPATH_TLS_CA", "FASTPATH_TLS_CRL", "FASTPATH_KEY"}) {
+    setenv(name.c_str(), "", 1);
+    Options options = Options::FromEnvironment();
+    if (name != "FASTPATH_ENDPOINTS") options.endpoints = {"127.0.0.1:1"};
+    EXPECT_THAT(Client::Connect(options).status().ToString(), HasSubstr(name + " is empty"));
+    unsetenv(name.c_str());
+  }
+}
+
 TEST(ClientConnect, NobodyThereIsSaidAtTheDeadline) {
   auto client =
       Client::Connect({.endpoints = {"127.0.0.1:1"}, .deadline = std::chrono::seconds(2)});

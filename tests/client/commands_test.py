@@ -92,7 +92,7 @@ class Output(Case):
 
     def test_control_characters_are_escaped(self):
         node = self.start("node")
-        node.fastpath("table", "create", "odd", "--partition-key", "id", "--ttl", CONTROLS + "\nforged")
+        node.fastpath("table", "create", "odd", "--partition-key", "id", "--ttl", CONTROLS.replace("[", "") + "\nforged")
         item = {"id": "a", "text": CONTROLS}
         node.fastpath("item", "put", "odd", json.dumps(item))
         for command in ("table list", "table describe odd", "item scan odd", "export odd --quiet",

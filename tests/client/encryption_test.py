@@ -110,9 +110,26 @@ class CommandLine(EncryptionTest):
         self.node.fastpath("master-key", "add", self.folder / "other.keys", "--name", name)
         self.check_refused(self.backups, "has another key of this name", "--master-keys", self.folder / "other.keys")
         self.check_refused(self.backups, "none.keys", "--master-keys", self.folder / "none.keys")
-        self.check_fails(("backup", "create", self.backups, "--master-keys", ""), "it is empty", 2)
+        self.check_fails(("backup", "create", self.backups, "--master-keys", ""), "is empty", 2)
         self.check_restores(self.backups, *self.keyed)
-        self.check_fails(("backup", "create", self.backups), "without --master-keys this one is not", 0)
+
+    def test_no_plain_backup_follows_an_encrypted_one(self):
+        self.back_up()
+        self.back_up(*self.keyed)
+        for more in ((), ("--keep", "1"), ("--table", "cards"), ("--every", "1h")):
+            self.check_fails(("backup", "create", self.backups, *more), "is encrypted, and this one would not be")
+        self.assertEqual(self.states(), ["complete", "locked"])
+
+    def test_options_for_encryption_are_not_ignored(self):
+        out = self.folder / "out"
+        for command in (("export", "cards", out), ("item", "delete", "cards", "--where", "TRUE", "--yes", "--save", out)):
+            self.check_fails((*command, *self.keyed), "would write plain items", 2)
+        self.check_fails(("backup", "create", out, "--s3-sse", "AES256"), "only in S3", 2)
+        self.assertFalse(out.exists())
+
+    def test_an_empty_folder_does_not_show_that_a_key_is_unused(self):
+        self.backups.mkdir()
+        self.check_fails(("master-key", "list", self.keys, "--in", self.backups), "has no files")
 
     def test_a_cut_swapped_or_plain_file_is_refused_before_any_table_exists(self):
         plain, other, backup = self.back_up(), self.back_up(*self.keyed), self.back_up(*self.keyed)
@@ -154,7 +171,9 @@ class CommandLine(EncryptionTest):
         self.assertFalse(new.exists())
 
     def test_exports_stay_plain_and_imports_read_both_kinds(self):
-        self.node.fastpath("export", "cards", self.folder / "out", "--format", "dynamodb", *self.keyed)
+        self.node.variables = {"FASTPATH_MASTER_KEYS": str(self.keys)}
+        self.node.fastpath("export", "cards", self.folder / "out", "--format", "dynamodb")
+        self.node.variables = {}
         self.assertNotIn(b"FPCRYPT", {file.read_bytes()[:7] for file in stored_files(self.folder / "out")})
         table = self.back_up(*self.keyed) / "tables/cards"
         for name, source in (("exported", self.folder / "out"), ("saved", table)):

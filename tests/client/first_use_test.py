@@ -166,8 +166,9 @@ class BareKeys(WithNode):
 
     def test_mistakes_name_no_other_item(self) -> None:
         self.do("table create empty --partition-key id:S")
-        for key, words in {"@missing.json": "cannot read", "\"'a'\"": "JSON", "'{id:a}'": "JSON", "''": "empty"}.items():
+        for key, words in {"@missing.json": "cannot read", "\"'a'\"": "JSON", "'{id:a}'": "JSON"}.items():
             self.refused(f"item update empty --key {key} --set n=1", words)
+        self.assertEqual(self.node.run("item", "update", "empty", "--key", "", "--set", "n=1").returncode, 2)
         self.refused("item batch-write 'delete empty a # old'", "needs JSON's quotes")
         in_json = '{"Update": {"table": "empty", "key": 5, "update": "REMOVE n"}}'
         self.assertIn("does not match", self.node.run("transact", "write", text=in_json).stderr)

@@ -358,7 +358,7 @@ class Guards(Case):
             self.refused(2, "not expected", *DEV, "--port=0", flag)
         self.refused(2, "must be an IP address", *DEV, "--port=0", "--host=name.invalid")
         self.refused(2, "must differ", *DEV, "--port=8001", "--http-port=8001")
-        self.refused(2, "it is empty", *DEV, "--port=0", "--data", "")
+        self.refused(2, "is empty", *DEV, "--port=0", "--data", "")
         check = (BIN / "fastpathd", "check", "--data", self.here / "data")
         self.refused(2, "not expected", *check, "dev")
         self.refused(2, "unknown key", *check, "--config", self.private("node.toml", "dev = true"))

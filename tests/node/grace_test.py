@@ -22,8 +22,8 @@ IN_AN_HOUR = EXACT | {"minute"}
 
 
 def fill(node):
-    for name, age_s in AGES_S.items():
-        node.fastpath("item", "put", "things", json.dumps({"id": name, "kind": "k", "until": int(time.time()) - age_s}))
+    items = (json.dumps({"id": name, "kind": "k", "until": int(time.time()) - age_s}) for name, age_s in AGES_S.items())
+    node.run("import", "things", text="\n".join(items)).check_returncode()
 
 
 def ids_in(text):
@@ -63,7 +63,7 @@ class Grace(unittest.TestCase):
         fill(node)
         for option, seconds, living in (("--ttl=until", 3600, IN_AN_HOUR), ("--ttl-grace=1d", 86400, IN_AN_HOUR),
                                         ("--ttl-grace=0", 0, EXACT), ("--ttl-grace=10y", 315360000, EXACT), ("--no-ttl", 0, EXACT)):
-            node.fastpath("table", "update", "things", option)
+            node.fastpath("table", "update", "things", option, "--yes")
             indexed = ids_in(node.fastpath("item", "scan", "things", "--index", "by_kind"))
             self.assertEqual((grace(node), ids(node), indexed), (seconds, living, living), option)
         self.refused(node, 1, "needs a TTL attribute", "table", "update", "things", "--ttl-grace=1m")
@@ -104,7 +104,7 @@ class Grace(unittest.TestCase):
         plain = attempt(node, "backup", "restore", archive, before, "--table=things=earlier")
         self.assertIn("expiry (--ttl until --ttl-grace 3600s)", plain.stdout + plain.stderr)
         self.assertEqual(ids(node, "earlier"), IN_AN_HOUR)
-        node.fastpath("table", "update", "things", "--ttl-grace=0")
+        node.fastpath("table", "update", "things", "--ttl-grace=0", "--yes")
         archived_moment()
         self.assertEqual([ids(node, "things", at, "--archive", archive) for at in (archived_moment(), before)], [EXACT, IN_AN_HOUR])
 
@@ -115,7 +115,7 @@ class Grace(unittest.TestCase):
         east.fastpath("region", "add", "--quiet", "things", "west")
         self.assertEqual((grace(west), ids(west)), (3600, IN_AN_HOUR))
         for seconds, living in ((86400, set(AGES_S)), (0, EXACT)):
-            west.fastpath("table", "update", "things", f"--ttl-grace={seconds}")
+            west.fastpath("table", "update", "things", f"--ttl-grace={seconds}", "--yes")
             east.fastpath("table", "wait", "things")
             fill(west)
             self.assertEqual((grace(east), {item["id"] for item in regions.converged("things")}), (seconds, living))

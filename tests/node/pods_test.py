@@ -292,7 +292,7 @@ class Clones(Pods):
         pod.start().gets_ready()
         pod.end()
         pod.peer = pod.peer.replace("127.0.1.", "127.0.2.")
-        pod.start(FASTPATH_PIN_ADDRESS="").gets_ready()
+        pod.start(FASTPATH_PIN_ADDRESS="0").gets_ready()
 
 
 class OneBucket(http.server.BaseHTTPRequestHandler):

@@ -54,7 +54,7 @@ class Expected:
             self.frames = [release / "stored.txt"] if restored else [release / "sign_in.txt", release / "stored.txt"]
             if not restored and (release / "history.txt").exists():
                 self.frames.append(release / "history.txt")
-            self.variables = {**clock_at(recording["ended_s"], sys.argv[2]), "FASTPATH_KEY": "" if restored else self.keys["admin"]}
+            self.variables = {**clock_at(recording["ended_s"], sys.argv[2]), **({} if restored else {"FASTPATH_KEY": self.keys["admin"]})}
 
     def check(self, node):
         """Compares all of the state. Commands may print more fields than at the release."""

@@ -69,7 +69,7 @@ ROOMS = {
     "node": dict(rooms=("node/io", "node/gateway", "client/internal", "client/usage", "partition", "pure", "storage",
                         "raft", "client/process"),
                  libraries=("absl", "protobuf", "toml", "spdlog", "cli11", "posix")),
-    "client/internal/io/tls": dict(rooms=("client",), libraries=("absl", "openssl", "posix")),
+    "client/internal/io/tls": dict(rooms=("client", "pure"), libraries=("absl", "openssl", "posix")),
     "client/names": dict(rooms=("client", "client/internal/io"), libraries=("absl", "posix")),
     "client/internal/io": dict(rooms=("client", "client/internal", "client/internal/io/tls", "client/names", "pure"),
                                libraries=("absl", "protobuf", "asio", "posix")),

@@ -110,9 +110,9 @@ absl::Status Retain(const Location& path, const backup::Manifest& made,
                                     *rivals);
   }
   if (!backup::IsProvenDamage(sound)) {
-    return {sound.code(),
-            absl::StrCat(sound.message(), ". No backup was deleted. The new one is ",
-                         "not verified: run `fastpath backup verify ", path.string(), "`")};
+    return {sound.code(), absl::StrCat(sound.message(), ". No backup was deleted. The new one is ",
+                                       "not verified: run `fastpath backup verify ",
+                                       WordForShell(path.string()), "`")};
   }
   if (backup::DeleteBackup(path).ok()) deleted(path);
   return sound;
@@ -175,15 +175,19 @@ Micros LastMoment(backup::Cluster& cluster, const BackupArguments& arguments) {
   return static_cast<Micros>(last);
 }
 
-// A script that has lost its variable must not go on unnoticed. Returns the listing's status.
-absl::Status WarnIfKeysAreForgotten(const Context& context, const Location& folder) {
+// A script that has lost its master keys must not go on with plain backups.
+absl::Status CheckKeysAreNotForgotten(const Context& context, const Location& folder) {
   if (!context.master_keys_file.empty()) return absl::OkStatus();
   const auto all = backup::ListBackups(folder);
-  if (all.ok() && !all->empty() && backup::IsKeyRefusal(all->back().manifest.status())) {
-    PrintNote(
-        "warning: the last backup here is encrypted, but without --master-keys this one is not");
+  if (!all.ok()) return absl::IsUnavailable(all.status()) ? all.status() : absl::OkStatus();
+  for (auto listed = all->rbegin(); listed != all->rend() && !listed->complete(); ++listed) {
+    if (!backup::IsKeyRefusal(listed->manifest.status())) continue;
+    return absl::FailedPreconditionError(absl::StrCat(
+        "the newest backup in ", folder.string(),
+        " is encrypted, and this one would not be. Give --master-keys or FASTPATH_MASTER_KEYS, "
+        "or keep plain backups in another folder"));
   }
-  return all.status();
+  return absl::OkStatus();
 }
 
 // After a restart or a failure, the newest backup says when the next is due. Otherwise a program
@@ -193,10 +197,11 @@ Exit CreateBackups(Context& context, const BackupArguments& arguments) {
     PrintError("--allow-unencrypted is for reading; leave it out of `backup create`");
     return kUsage;
   }
-  const absl::Status listed = WarnIfKeysAreForgotten(context, arguments.location);
-  if (arguments.every.empty()) {
-    return absl::IsUnavailable(listed) ? BackupFailed(listed) : CreateOnce(context, arguments);
-  }
+  const auto create = [&] {
+    const absl::Status keyed = CheckKeysAreNotForgotten(context, arguments.location);
+    return keyed.ok() ? CreateOnce(context, arguments) : BackupFailed(keyed);
+  };
+  if (arguments.every.empty()) return create();
   absl::Duration every;
   if (!absl::ParseDuration(arguments.every, &every) || every < absl::Seconds(1) ||
       every > absl::Hours(366 * 24)) {
@@ -205,6 +210,8 @@ Exit CreateBackups(Context& context, const BackupArguments& arguments) {
   }
   if (absl::Status made = backup::MakeFolder(arguments.location); !made.ok())
     return BackupFailed(made);
+  const absl::Status keyed = CheckKeysAreNotForgotten(context, arguments.location);
+  if (absl::IsFailedPrecondition(keyed)) return BackupFailed(keyed);  // An outage ends no schedule.
   const Micros period = absl::ToInt64Microseconds(every);
   backup::ThreadCluster cluster(context.client());
   const auto until_due = [&] {
@@ -216,7 +223,7 @@ Exit CreateBackups(Context& context, const BackupArguments& arguments) {
     BackupProgress(arguments.quiet).Remark("the next backup begins at " + backup::TimeText(next));
     cluster.Sleep(pause).IgnoreError();
     const Micros due = cluster.Monotonic() + period;
-    const bool made = CreateOnce(context, arguments) == kOk;
+    const bool made = create() == kOk;
     pause =
         made ? due - cluster.Monotonic() : std::max(until_due(), std::min(period, kRetryAfter_us));
   }
@@ -348,7 +355,8 @@ Exit RestoreBackup(Context& context, const BackupArguments& arguments) {
   if (!tables.ok()) return BackupFailed(tables.status());
   TellBackupsLeftOut(arguments, *opened);
   if (tables->empty()) {
-    PrintNote("warning: this backup has no tables; `backup list` shows the others");
+    return BackupFailed(
+        absl::NotFoundError("this backup has no tables; `backup list` shows the others"));
   }
   uint64_t stamp = 0;
   for (const auto& group : opened->manifest.groups()) stamp = std::max(stamp, group.stamp());
@@ -410,8 +418,7 @@ void AddTimeOptions(CLI::App& command, BackupArguments& arguments) {
               "--at", arguments.at,
               "A time in the archives of point-in-time recovery: 14:02, \"10 minutes ago\", "
               "\"2026-12-27 14:02 UTC\" or latest")
-          ->option_text("TIME")
-          ->check([](const std::string& time) { return time.empty() ? "it is empty" : ""; });
+          ->option_text("TIME");
   command
       .add_option("--cluster", arguments.cluster, "Only archives of the cluster whose id begins so")
       ->needs(at);
@@ -424,9 +431,7 @@ void AddBackupCommands(CLI::App& app, Context& context, Exit& exit) {
   const auto add = [&](const char* name, const char* help, const char* path_help,
                        Exit (*run)(Context&, const BackupArguments&)) -> CLI::App& {
     CLI::App& command = *family->add_subcommand(name, help);
-    command.add_option("path", arguments->path, path_help)
-        ->required()
-        ->check([](const std::string& path) { return path.empty() ? "it is empty" : ""; });
+    command.add_option("path", arguments->path, path_help)->required();
     command.callback([&context, &exit, arguments, run] {
       const absl::StatusOr<Location> location = LocateBackups(context, arguments->path);
       if (location.ok()) arguments->location = *location;

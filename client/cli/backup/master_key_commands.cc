@@ -50,7 +50,7 @@ Exit TellOfMasterKey(const Context& context, const std::string& file, const std:
                            " away from the cluster and the backups"));
   } else {
     PrintLine(absl::StrCat("key ", name, " only decrypts. Once every node has loaded it, run: ",
-                           "fastpath master-key use ", file, " ", name));
+                           "fastpath master-key use ", WordForShell(file), " ", name));
   }
   return kOk;
 }
@@ -81,9 +81,9 @@ absl::StatusOr<FilesByKey> CountFilesAt(const Context& context,
     const absl::StatusOr<FilesByKey> counted = backup::CountFilesByKey(*location);
     if (!counted.ok()) return counted.status();
     if (counted->empty()) {
-      PrintNote("warning: " + place +
-                " has no files. Check that it is mounted before you delete a key: files that need "
-                "a deleted key can never be read");
+      return absl::NotFoundError(place +
+                                 " has no files, so it cannot tell which keys are needed. Check "
+                                 "that it is mounted, or leave it out");
     }
     for (const auto& [name, files] : *counted) all[name] += files;
   }
@@ -131,9 +131,7 @@ void AddMasterKeyCommands(CLI::App& app, Context& context, Exit& exit) {
   const auto add = [&](const char* name, const char* help,
                        Exit (*run)(Context&, const MasterKeyArguments&)) -> CLI::App& {
     CLI::App& command = *family->add_subcommand(name, help);
-    command.add_option("file", arguments->file, "The file of master keys")
-        ->required()
-        ->check([](const std::string& file) { return file.empty() ? "it is empty" : ""; });
+    command.add_option("file", arguments->file, "The file of master keys")->required();
     command.callback([&context, &exit, arguments, run] { exit = run(context, *arguments); });
     return command;
   };

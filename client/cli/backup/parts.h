@@ -67,9 +67,12 @@ void AddPlaceCommands(CLI::App& family, Context& context, Exit& exit);
 struct ChosenPast {
   uint64_t at_s = 0;
   std::vector<backup::Archive> archives;  // In the order of `arguments.tables`.
+  bool incomplete = false;                // A table or a change that was asked for is left out.
 };
 // Tells the time of `arguments.at` and all that it leaves out, or prints an error and sets `exit`.
 std::optional<ChosenPast> ChoosePast(const BackupArguments& arguments, Exit& exit);
+// For a command that has done all that it could with this past.
+Exit ExitOfPast(const ChosenPast& past);
 Exit PrintWindows(Context& context, const BackupArguments& arguments);
 Exit VerifyPast(Context& context, const BackupArguments& arguments);
 Exit RestorePast(Context& context, const BackupArguments& arguments);

@@ -64,20 +64,22 @@ absl::StatusOr<backup::ArchiveListing> ListByOwnClock(const backup::Location& fo
   return listing;
 }
 
-// It looks at the clusters of these `archives`.
-void WarnOfMissingArchives(const backup::Location& folder, const backup::ArchiveListing& listing,
-                           const std::vector<backup::Archive>& archives) {
+// It looks at the clusters of these `archives`. Without `names`, all tables count.
+void NameMissingArchives(const backup::Location& folder, const backup::ArchiveListing& listing,
+                         const std::vector<backup::Archive>& archives,
+                         const std::vector<std::string>& names, backup::Omissions& left) {
   std::set<std::string> owners;
   for (const backup::Archive& archive : archives) owners.insert(archive.state.cluster_id());
   for (const std::string& owner : owners) {
     const auto tables = backup::TablesWithoutArchive(folder, owner, listing);
-    if (!tables.ok()) {
-      PrintNote(absl::StrCat("warning: cannot tell whether archives are missing: ",
-                             tables.status().message()));
+    if (!tables.ok() && names.empty()) {
+      left.AddLoss(
+          absl::StrCat("cannot tell whether archives are missing: ", tables.status().message()));
     }
     for (const std::string& table : tables.value_or(std::vector<std::string>())) {
-      PrintNote(absl::StrCat("warning: table ", table, " is left out. Its recovery was on, but ",
-                             folder.string(), " has no readable archive of it"));
+      if (!names.empty() && std::ranges::count(names, table) == 0) continue;
+      left.AddLoss(absl::StrCat("table ", table, " is left out. Its recovery was on, but ",
+                                folder.string(), " has no readable archive of it"));
     }
   }
 }
@@ -90,21 +92,22 @@ absl::StatusOr<ChosenPast> FindPast(const BackupArguments& arguments,
   for (bool told = false;; told = true) {
     const auto listing = ListByOwnClock(arguments.location, !asked_s);
     if (!listing.ok()) return listing.status();
-    if (names.empty() && !listing->unreadable.empty() && !listing->archives.empty()) {
-      PrintNote("not all archives can be read. Choose the other tables with --table");
-    }
+    // One unreadable archive must not stop the other tables.
+    backup::ArchiveListing usable = *listing;
+    if (names.empty() && !usable.archives.empty()) usable.unreadable.clear();
     const absl::StatusOr<uint64_t> at_s =
-        asked_s ? *asked_s : backup::LatestCommonTime(*listing, names, arguments.cluster);
+        asked_s ? *asked_s : backup::LatestCommonTime(usable, names, arguments.cluster);
     if (!at_s.ok()) return at_s.status();
-    auto archives = backup::ChooseArchives(*listing, names, *at_s, arguments.cluster);
+    auto archives = backup::ChooseArchives(usable, names, *at_s, arguments.cluster);
     if (archives.ok()) {
       if (!asked_s) TellTime(*at_s);
       const backup::PastChoice choice{*at_s, !asked_s, names.empty()};
-      for (const std::string& sentence : backup::PastLeftOut(*listing, *archives, choice)) {
-        PrintNote(sentence);
+      backup::Omissions left = backup::PastLeftOut(*listing, *archives, choice);
+      if (choice.all_tables || choice.latest) {
+        NameMissingArchives(arguments.location, *listing, *archives, names, left);
       }
-      if (names.empty()) WarnOfMissingArchives(arguments.location, *listing, *archives);
-      return ChosenPast{*at_s, *std::move(archives)};
+      for (const std::string& sentence : left.sentences) PrintNote(sentence);
+      return ChosenPast{*at_s, *std::move(archives), left.incomplete};
     }
     if (!absl::IsOutOfRange(archives.status()) || !WillReach(*listing, names, *at_s)) {
       return archives.status();
@@ -166,6 +169,12 @@ std::optional<ChosenPast> ChoosePast(const BackupArguments& arguments, Exit& exi
   return std::nullopt;
 }
 
+Exit ExitOfPast(const ChosenPast& past) {
+  if (!past.incomplete) return kOk;
+  PrintError("not all was done: the warnings above name the tables or changes that are left out");
+  return kRefused;
+}
+
 Exit PrintWindows(Context& context, const BackupArguments& arguments) {
   const auto listing = ListByOwnClock(arguments.location, /*for_latest=*/false);
   if (!listing.ok()) return BackupFailed(listing.status());
@@ -207,7 +216,9 @@ Exit PrintWindows(Context& context, const BackupArguments& arguments) {
     if (spans.empty()) add_row("-", "-");
   }
   context.json ? PrintLine(json.EndArray().text()) : PrintColumns(rows);
-  WarnOfMissingArchives(arguments.location, *listing, listing->archives);
+  backup::Omissions left;
+  NameMissingArchives(arguments.location, *listing, listing->archives, {}, left);
+  for (const std::string& sentence : left.sentences) PrintNote(sentence);
   if (listing->archives.empty() && listing->unreadable.empty()) {
     PrintNote("warning: there is no archive in " + arguments.path);
   }
@@ -236,7 +247,7 @@ Exit VerifyPast(Context& context, const BackupArguments& arguments) {
         "a backup cannot be read. That time can still be restored from an earlier one"));
   }
   PrintPastDone(context, arguments, "verified", past->at_s, names);
-  return kOk;
+  return ExitOfPast(*past);
 }
 
 Exit RestorePast(Context& context, const BackupArguments& arguments) {
@@ -271,7 +282,7 @@ Exit RestorePast(Context& context, const BackupArguments& arguments) {
         "tables without point-in-time recovery are in no archive: restore them from a backup");
   }
   PrintPastDone(context, arguments, "restored", past->at_s, names);
-  return kOk;
+  return ExitOfPast(*past);
 }
 
 }  // namespace fastpath::client::cli

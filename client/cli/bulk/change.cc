@@ -1,13 +1,10 @@
 // `item update --where` and `item delete --where`.
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include <cstdio>
-#include <iostream>
 #include <utility>
 #include <vector>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
@@ -21,7 +18,6 @@
 #include "partition/expression/evaluate.h"
 #include "partition/model/codec.h"
 #include "partition/model/index.h"
-#include "partition/model/printable.h"
 
 namespace fastpath::client::cli {
 namespace {
@@ -194,21 +190,14 @@ Exit AskBeforeChange(const Context& context, const BulkMatches& matches, bool up
   const std::string count = absl::StrCat(Thousands(matches.count),
                                          matches.of_all ? " of " + Thousands(*matches.of_all) : "",
                                          " items on ", context.place(), " match.");
-  const bool terminal = IsTerminal(STDIN_FILENO) && IsTerminal(STDERR_FILENO);
+  const bool terminal = CanAsk();
   if (yes || !terminal || matches.count == 0) {
     PrintNote(count);
     if (yes || terminal) return kOk;
     PrintError("nothing was changed: without a terminal, add --yes");
     return kUsage;
   }
-  std::fprintf(stderr, "%s %s them? [y/N] ", model::Printable(count).c_str(),
-               updates ? "Update" : "Delete");
-  std::string answer;
-  std::getline(std::cin, answer);
-  absl::StripAsciiWhitespace(&answer);
-  if (absl::EqualsIgnoreCase(answer, "y") || absl::EqualsIgnoreCase(answer, "yes")) return kOk;
-  PrintNote("nothing was changed");
-  return kRefused;
+  return Ask(absl::StrCat(count, updates ? " Update" : " Delete", " them?"));
 }
 
 // These mistakes should not cost a search first.
@@ -278,10 +267,7 @@ Exit ChangeMatches(Context& context, const std::string& table, const std::string
                            " items above match too, but stay as they are. "
                            "To change them for good, leave out --save."));
   }
-  if (matches.count > 0) {
-    NoteOtherStores(*described);
-    if (update) WarnOfExpiry(context, table, *update);
-  }
+  if (matches.count > 0) NoteOtherStores(*described);
   if (exit = AskBeforeChange(context, matches, update.has_value(), arguments.yes); exit != kOk)
     return exit;
   return BulkChange(context, *described, update, arguments.save, matches).Run(matches.spool);

@@ -200,7 +200,7 @@ Exit SetNodeStates(Context& context, api::NodeSettings::State state, const MoveO
     } else {
       PrintError(absl::StrCat("no node has joined at ", *name,
                               "; start fastpathd there with --seed ",
-                              map->nodes(0).peer_address()));
+                              WordForShell(map->nodes(0).peer_address())));
       return kUnreachable;
     }
     ++name;

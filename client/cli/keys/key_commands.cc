@@ -188,7 +188,9 @@ Exit ReplaceKey(Context& context, const KeyArguments& given) {
   request.mutable_replace()->set_secret(credentials.secret);
   request.mutable_replace()->set_keep_old_seconds(
       static_cast<uint32_t>(SecondsIn(given.span).value_or(0)));
-  const Exit exit = ChangeAndHandOut(context, request, credentials, given.output);
+  const Exit exit =
+      ChangeAndHandOut(context, request, credentials,
+                       {.file = given.output.file, .env = given.output.env, .replaces = true});
   if (exit == kOk && request.replace().keep_old_seconds() > 0) {
     std::fprintf(stderr, "the old secret works for another %s\n", given.span.c_str());
   }
@@ -283,8 +285,9 @@ class KeyCommand {
     return *this;
   }
   KeyCommand& Output() {
-    command_->add_option("--out", given_->output.file,
-                         "Write it to this file, which only you can read");
+    command_->add_option(
+        "--out", given_->output.file,
+        "Write it to this file, which only you can read; it replaces no other key");
     command_->add_flag("--env", given_->output.env, "As shell variables, also for AWS's SDKs");
     return *this;
   }

@@ -8,14 +8,15 @@
 #include <cstdlib>
 #include <cstring>
 #include <filesystem>
-#include <fstream>
 #include <vector>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "absl/time/time.h"
 #include "client/cli/budget_settings.h"
+#include "client/cli/replaced_file.h"
 #include "partition/auth/permit.h"
 #include "partition/auth/region_rights.h"
 #include "partition/model/codec.h"
@@ -30,14 +31,14 @@ std::string UtcText(uint64_t micros) {
 }
 
 // The parts have only letters, digits and "_-.", so they need no escapes in a shell.
-std::string CredentialsText(const Context& context, const auth::Credentials& key, bool env) {
+std::string CredentialsText(const auth::Credentials& key, bool env, bool as_json) {
   if (env) {
     return absl::StrCat(
         "export FASTPATH_KEY='", auth::LineOf(key), "'\nexport AWS_ACCESS_KEY_ID=", key.id,
         "\nexport AWS_SECRET_ACCESS_KEY=", key.secret,
         key.token.empty() ? "\nunset AWS_SESSION_TOKEN" : "\nexport AWS_SESSION_TOKEN=", key.token);
   }
-  if (!context.json) return auth::LineOf(key);
+  if (!as_json) return auth::LineOf(key);
   // As AWS's SDKs expect it of a `credential_process`.
   JsonWriter json;
   json.BeginObject().Name("Version").Number(1);
@@ -61,11 +62,50 @@ bool WritePrivately(std::string& name, const std::string& text) {
   return whole;
 }
 
-bool HoldsOtherThan(const std::string& file, const std::string& id) {
-  std::string start(4096, '\0');
-  std::ifstream stream(file, std::ios::binary);
-  stream.read(start.data(), std::ssize(start));
-  return stream.gcount() > 0 && start.find(id) == std::string::npos;
+// The key's line in any form of CredentialsText.
+std::string KeyLineOf(const std::string& text) {
+  const std::vector<std::string> quoted = absl::StrSplit(text, '\'');
+  if (quoted.size() > 1) return quoted[1];
+  const absl::StatusOr<Item> json = formats::JsonParser().ParseItem(text, Dialect::kPlain);
+  if (!json.ok()) return text;
+  std::string line;
+  for (const char* name : {"AccessKeyId", "SecretAccessKey", "SessionToken"}) {
+    const Value* part = json->Find(name);
+    if (part != nullptr && part->is(model::Type::kString))
+      absl::StrAppend(&line, part->text(), " ");
+  }
+  return line;
+}
+
+// Nothing, unless the text has one key and no more.
+std::optional<auth::Credentials> OnlyKeyIn(std::string_view file) {
+  const std::string text(absl::StripAsciiWhitespace(std::string(file)));
+  const absl::StatusOr<auth::Credentials> key = auth::ParseCredentials(KeyLineOf(text));
+  if (!key.ok()) return std::nullopt;
+  const bool only =
+      text == CredentialsText(*key, text.starts_with("export "), text.starts_with('{'));
+  return only ? std::optional(*key) : std::nullopt;
+}
+
+bool ClusterRefuses(const Context& context, const auth::Credentials& key) {
+  Options options = context.connection();
+  options.access_key = auth::LineOf(key);
+  absl::StatusOr<Client> client = Client::Connect(std::move(options));
+  return client.ok() && client->ClusterMap().Wait().code() == api::UNAUTHENTICATED;
+}
+
+// Temporary credentials can be derived again, and a replaced secret ends anyway. But another
+// cluster may have a key of the same name.
+std::string WhyKeyFileStays(const Context& context, std::string_view start,
+                            const auth::Credentials& next, const SecretOutput& to) {
+  const std::optional<auth::Credentials> held = OnlyKeyIn(start);
+  if (!held) return "exists, and holds something else than one key";
+  if (!held->token.empty()) return "";
+  const std::string holds = "holds the key " + held->id;
+  if (!to.replaces || held->id != next.id) return holds + ", perhaps as its only copy";
+  return ClusterRefuses(context, *held)
+             ? holds + " with a secret that this cluster refuses, so it may be another cluster's"
+             : "";
 }
 
 void WritePartitionRightJson(const api::PartitionRight& right, JsonWriter& json) {
@@ -181,7 +221,7 @@ uint64_t WallMicros() {
 
 Exit HandOut(const Context& context, const auth::Credentials& credentials, const SecretOutput& to,
              const std::function<Outcome()>& activate) {
-  const std::string text = CredentialsText(context, credentials, to.env);
+  const std::string text = CredentialsText(credentials, to.env, context.json);
   if (to.file.empty()) {
     if (activate() != Outcome::kRefused) PrintLine(text);
     return kOk;
@@ -189,6 +229,10 @@ Exit HandOut(const Context& context, const auth::Credentials& credentials, const
   std::error_code ignored;
   const auto kind = std::filesystem::symlink_status(to.file, ignored);
   const bool replaceable = !std::filesystem::exists(kind) || std::filesystem::is_regular_file(kind);
+  const auto why_it_stays = [&](std::string_view start) {
+    return WhyKeyFileStays(context, start, credentials, to);
+  };
+  if (replaceable && !MayReplace(context, to.file, why_it_stays)) return kRefused;
   std::string draft = to.file + ".XXXXXX";
   if (!replaceable || !WritePrivately(draft, text + "\n")) {
     PrintError(absl::StrCat("cannot write ", to.file, ": ",
@@ -201,13 +245,7 @@ Exit HandOut(const Context& context, const auth::Credentials& credentials, const
     return kOk;
   }
   // After an unknown outcome either secret may be the valid one.
-  const bool loses = credentials.token.empty() && HoldsOtherThan(to.file, credentials.id);
-  if (outcome == Outcome::kOk && std::rename(draft.c_str(), to.file.c_str()) == 0) {
-    if (loses)
-      PrintWarning(
-          absl::StrCat(to.file, " held something else than this key, which is now replaced"));
-    return kOk;
-  }
+  if (outcome == Outcome::kOk && std::rename(draft.c_str(), to.file.c_str()) == 0) return kOk;
   PrintError(absl::StrCat(to.file, " is unchanged; the new secret is in ", draft));
   return kUnwritten;
 }

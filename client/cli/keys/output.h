@@ -11,12 +11,14 @@
 namespace fastpath::client::cli {
 
 struct SecretOutput {
-  std::string file;  // Empty: standard output.
-  bool env = false;  // As a shell's `export` lines.
+  std::string file;       // Empty: standard output.
+  bool env = false;       // As a shell's `export` lines.
+  bool replaces = false;  // The file may have the key's present secret.
 };
 
 // Runs `activate`, which makes the credentials valid, and hands them out unless it was refused. A
-// file is written beforehand under another name, so a secret is never lost to a full disk.
+// file is written beforehand under another name, so a secret is never lost to a full disk. A
+// file with anything that is still needed is refused.
 Exit HandOut(const Context& context, const auth::Credentials& credentials, const SecretOutput& to,
              const std::function<Outcome()>& activate);
 

@@ -90,7 +90,6 @@ void AddSideOptions(CLI::App& command, MirrorSide& side) {
     std::ranges::replace(variable, '-', '_');
     return command.add_option(absl::StrCat("--", side.word, "-", name), value, help)
         ->envname(variable)
-        ->check([](const std::string& text) { return text.empty() ? "it is empty" : ""; })
         ->group(side.word == "from" ? "The first source" : "The first target");
   };
   add("endpoint", side.endpoint, "URL of DynamoDB's API, such as https://HOST:7403");

@@ -37,6 +37,7 @@ make_node_secrets() {
     exit 1
   fi
   fastpath-make-certs authority node node "*.$DOMAIN" "$DOMAIN" "$GATEWAY" --until '10 years'
+  rm -f admin.key # That of an earlier try is in no Secret.
   fastpath key generate --out admin.key
   create "$STATEFULSET" authority/{ca.crt,ca.crl,node.crt,node.key} admin.key
   tar -czf authority.tgz authority

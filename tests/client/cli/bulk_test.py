@@ -85,7 +85,7 @@ class Bulk(Shop):
         self.do(f"item update T --where 'id = 1' --set until={now - 60} --save updated --yes", "expires at once")
         self.do("item undo T updated")
         self.do("item delete T --where TRUE --save deleted --yes")
-        self.do("table update T --ttl created")
+        self.do("table update T --ttl created --yes")
         self.do("item undo T deleted", '{"id":2}: not restored: it has expired', code=1)
         self.assertEqual(self.found("item scan T"), [{"id": 1, "until": now + 3600}])
 

@@ -47,13 +47,13 @@ class Profiles(Shop):
         node.fastpath("key", "create", "admin", "--cluster", "admin", "--out", path.parent / "a b.key")
         node.fastpath("--key-file", path.parent / "a b.key", "key", "require", "--force")
         at, key = node.endpoint, (path.parent / "a b.key").read_text().strip()
-        inherited = {"FASTPATH_TLS_CA": "absent", "FASTPATH_KEY": "wrong", "FASTPATH_CLUSTER_ID": "00" * 16, "FASTPATH_ADDRESSES": "wrong"}
+        inherited = {"FASTPATH_TLS_CA": "absent", "FASTPATH_KEY": "wrong", "FASTPATH_CLUSTER_ID": "00" * 16, "FASTPATH_ADDRESSES": "wrong",
+                     "FASTPATH_TLS_CRL": ""}
         plain = f"FASTPATH_ENDPOINTS={at}\nFASTPATH_KEY_FILE=a b.key"
         for text, encoding in (
                 (plain, "utf-8"), (plain.replace("\n", "\r\n") + "\r\n", "utf-8-sig"), (plain, "utf-16"),
                 (plain.replace("\n", "\r"), "utf-8"),
-                (f"# It's prod\n\n  export FASTPATH_ENDPOINTS = \"{at}, {at}\"  # db1\n\tFASTPATH_KEY_FILE='./a b.key'\nFASTPATH_TLS_CA=\n",
-                 "utf-8"),
+                (f"# It's prod\n\n  export FASTPATH_ENDPOINTS = \"{at}, {at}\"  # db1\n\tFASTPATH_KEY_FILE='./a b.key'\n", "utf-8"),
                 (f'export FASTPATH_ENDPOINTS={at} FASTPATH_KEY_FILE="$HOME/.config/fastpath/a b.key" # FASTPATH_TLS_CA=x', "utf-8"),
                 (f"FASTPATH_ENDPOINTS={at}\nexport FASTPATH_KEY='{key}'\nexport AWS_ACCESS_KEY_ID=a\nunset AWS_SESSION_TOKEN\n", "utf-8")):
             self.profile("p", text, encoding)
@@ -67,7 +67,8 @@ class Profiles(Shop):
 
     def test_a_wrong_profile_reaches_no_cluster(self):
         good = f"FASTPATH_ENDPOINTS={self.node.endpoint}\n"
-        for text, words in {"": "lacks FASTPATH_ENDPOINTS", "FASTPATH_ENDPOINTS=": "lacks",
+        for text, words in {"": "lacks FASTPATH_ENDPOINTS", "FASTPATH_ENDPOINTS=": "is empty",
+                            good + "FASTPATH_MASTER_KEYS=": "line 2: FASTPATH_MASTER_KEYS is empty",
                             good + "FASTPATH_TLS_CAA=x": "Write FASTPATH_TLS_CA",
                             "endpoints=a:1": "Write FASTPATH_ENDPOINTS", good + "secret": "line 2", good + "FASTPATH_KEY='secret": "quote",
                             good + "FASTPATH_KEY=$secret": "expanded", good + "FASTPATH_ENDPOINTS=b:1": "another value"}.items():

@@ -1,36 +1,60 @@
-"""Input that means something else, and output that loses something, get a warning. Results and exit codes stay."""
+"""Input that means something else than its writer thinks is refused, and no command destroys more than it was asked to."""
 
 import os
-import signal
+import subprocess
 import time
 import unittest
 
-from shop import Shop
+from node import ROOT
+from shop import BIN, Shop
 
 
-class Warnings(Shop):
-    def test_operators_in_paths(self):
+class Refusals(Shop):
+    def test_comparisons(self):
+        self.fill([{"id": n, "stock": n, "day": f"2024-01-0{n}"} for n in range(3, 8)])
+        for test, ids in {"stock>=5": [5, 6, 7], "stock <= 4": [3, 4], "stock!=5": [3, 4, 6, 7], "stock<>5": [3, 4, 6, 7],
+                          "stock>6": [7], "stock<4": [3], "stock==5": [5], "day>=2024-01-07": [7]}.items():
+            self.assertEqual(self.ids(f"--filter '{test}'"), ids, test)
+        self.assertEqual(self.ids("--filter 'stock>=4' --filter 'stock<=5'"), [4, 5])
+        self.do("item delete T --key 4 --if 'stock>=5'", "CONDITION_FAILED", code=1)
+        self.quiet("item delete T --key 5 --if 'stock>=5'")
+        self.do("item scan T --filter stock=7 --filter stock=8", "'stock IN (", code=2)
+        for test in ("stock=>5", "stock~=5", "NOT stock=5", "stock>=5 AND more", "stock"):
+            self.do(f"item scan T --filter '{test}'", "--where", code=2)
+
+    def test_comparisons_with_a_wrong_name_or_type(self):
         self.fill([{"id": 1, "stock": 7, "zip": "53111"}])
-        for test in ("stock>=5", "stock <= 9", "stock!=5"):
-            self.assertEqual(self.do(f"item scan T --filter '{test}'", f'--where "{test}"'), "")
-            self.do(f"item delete T --key 1 --if '{test}'", f'--where "{test}"', code=1)
-        self.do("item scan T --filter stock=7 --filter stock=8", "stock IN (")
-        self.do("item scan T --filter 'stock>5'", "--where", code=2)
-        self.do("item update T --key 1 --set stock+=1", "--add stock=1")
-        self.do("item update T --key 1 --set 'stock -= 2'", "--add stock=-2")
-        self.assertEqual(self.found("item scan T"), [{"id": 1, "stock": 7, "stock+": 1, "stock -": 2, "zip": "53111"}])
+        self.do("item scan T --filter zip=53111", "zip has the type S", code=1)
+        for line in ("item scan T --filter 'stokc!=7'", "item query T 1 --filter stokc=7", "item delete T --key 1 --if 'stokc!=7'"):
+            self.do(line, "Did you mean `stock`", code=1)
+        self.assertEqual(self.quiet("item scan T --filter stock=8"), "")
+        self.assertEqual(self.ids("""--filter 'zip="53111"'"""), [1])
+
+    def test_additions(self):
+        self.fill([{"id": 1, "stock": 7}])
+        for options, stock in {"--set stock+=1": 8, "--set 'stock -= 2.5'": 5.5, "--add stock+=1.5": 7, "--set stock-=-1": 8}.items():
+            self.quiet(f"item update T --key 1 {options}")
+            self.assertEqual(self.found("item scan T"), [{"id": 1, "stock": stock}])
+        for change in ("stock+=a", 'stock+="1"', "stock++=1"):
+            self.do(f"item update T --key 1 --set '{change}'", code=2)
+
+    def test_odd_names_need_an_expression(self):
+        self.fill([{"id": 1, "stock": 7}])
         for options, advice in {"--set 'stock*=2'": "--update", "--set 'SET a=2'": "--update", "--set '#n=2'": "--names",
-                                "--set '\"a\"=2'": "quotes", "--remove a,b": "by itself", "--remove a=1": "plain path",
-                                "--add stock+=1": "--add stock=1"}.items():
-            self.do(f"item update T --key 1 {options}", advice)
-        self.do("item increment T --key 1 5", "attribute comes first")
-        self.do("item get T --key 1 --fields '*'", "all attributes")
+                                "--set '\"a\"=2'": "quotes", "--remove a,b": "by itself", "--remove a=1": "plain path"}.items():
+            self.do(f"item update T --key 1 {options}", advice, code=2)
+        self.do("item increment T --key 1 5", "attribute comes first", code=2)
+        self.do("item get T --key 1 --fields '*'", "all attributes", code=2)
         self.do("item scan T --fields id,stokc", 'none of these items has the attribute "stokc"')
-        self.do("item scan T --filter zip=53111", "zip has the type S")
-        self.do("table add-index T by_stock --partition-key stock", "stock has the type N")
-        for line in ("item scan T --filter stock=8", "item update T --key 2 --set 'first name=1' --set e-mail=2",
-                     "item scan T --fields id,stock"):
-            self.quiet(line)
+        self.quiet("item update T --key 1 --set 'first name=1' --set e-mail=2")
+        self.quiet("""item update T --key 1 --update 'SET #n = :v' --names '{"#n":"stock+"}' --values '{":v":3}'""")
+        self.assertEqual(self.found("item scan T"), [{"id": 1, "stock": 7, "first name": 1, "e-mail": 2, "stock+": 3}])
+
+    def test_an_index_that_would_stay_empty(self):
+        self.fill([{"id": 1, "stock": 7}])
+        self.do("table add-index T by_stock --partition-key stock", "stock has the type N", code=1)
+        self.do("table add-index T by_city --partition-key address.city:S", "top-level", code=2)
+        self.quiet("table add-index T by_stock --partition-key stock:N")
 
     def test_plain_words_are_strings_unless_they_look_like_more(self):
         self.fill([{"id": 1, "stock": 7}])
@@ -44,30 +68,57 @@ class Warnings(Shop):
 
     def test_empty_and_misread_values(self):
         self.fill([{"id": "a", "n": n} for n in range(12)], "--partition-key id --sort-key n:N")
-        self.assertEqual(self.do("item query T a --count --sort-lt ''", "--sort-lt is empty"), "12\n")
-        self.do("item delete T --key '[\"a\",11]' --condition ''", "--condition is empty")
+        self.do("item delete T --key '[\"a\",11]' --condition ''", "--condition is empty", code=2)
+        self.do("item delete T --key '[\"a\",11]' --where ''", "is empty", code=2)
+        self.do("item query T a --sort-lt ''", "--sort-lt is empty", code=2)
         for option in ("--index", "--filter-expression", "--projection", "--fields", "--start-after", "--key-file", "--tls-ca", "--values"):
-            self.do(f"item scan T {option} ''", f"{option} is empty")
-        self.do("item scan T --index= --count", "--index= is empty", "takes --count for its value", code=1)
-        self.do("item scan T --eventual=", "switched on")
-        self.assertEqual(self.do("item query T a --count --limit 010", "octal", "Write 10"), "8\n")
-        self.do("table list --endpoints " + self.node.endpoint, FASTPATH_ENDPOINTS="")
-        self.do("completion bash", "FASTPATH_ENDPOINTS is empty", FASTPATH_ENDPOINTS="")
-        self.do("fastpath-pair status --config ''", "--config is empty", code=2)
-        self.assertIn("--raw-key is empty", self.run_line("fastpathd debug --data absent state --raw-key ''").stderr)
+            self.do(f"item scan T {option} ''", f"{option} is empty", code=2)
+        self.do("item scan T --index= --count", "--index= is empty", code=2)
+        self.do("item scan T --index --count", "would take --count for its value", code=2)
+        self.do("item delete T --where TRUE --yes=", "--yes= is empty", code=2)
+        self.do("item query T a --limit 010", "octal", "Write 10", code=2)
+        self.do("table update T --project --protect ,", "--protect is empty", code=2)
         for key, advice in {"id=a": 'Leave out "id="', "a\r": "blanks", "*": "wildcards"}.items():
-            self.do(f"item query T '{key}'", advice)
+            self.assertIn(advice, (done := self.run_line(f"item query T '{key}'")).stderr)
+            self.assertNotEqual(done.returncode, 0)
+        self.quiet("""item query T '"*"'""")
+        self.assertEqual(len(self.ids()), 12)
+
+    def test_empty_variables(self):
+        self.fill([{"id": 1}])
+        for name in ("MASTER_KEYS", "ENDPOINTS", "TLS_CA", "TLS_CERT", "TLS_KEY", "TLS_CRL", "KEY", "KEY_FILE", "CLUSTER_ID", "ADDRESSES"):
+            # Without endpoints, a backup that went on would call the default port.
+            command = "completion bash" if name == "ENDPOINTS" else "backup create backups"
+            self.do(command, f"FASTPATH_{name} is empty", code=2, **{f"FASTPATH_{name}": ""})
+        self.assertFalse(list(self.here.glob("backups/*")))
+        self.quiet("table list --endpoints " + self.node.endpoint, FASTPATH_ENDPOINTS="")
+        self.do("mirror status T", "FASTPATH_MIRROR_TO_KEY_FILE is empty", code=2, FASTPATH_MIRROR_TO_KEY_FILE="")
+        self.quiet("table list", FASTPATH_MIRROR_TO_KEY_FILE="")
+
+    def test_empty_values_in_the_other_programs(self):
+        for option in ("--master-keys", "--config", "--seed", "--admin-key-file", "--zone"):
+            self.do(f"fastpathd check --data new {option} ''", f"{option} is empty", code=2)
+        self.do("fastpathd check --data new --seed ,", "--seed is empty", code=2)
+        self.do("fastpathd check --data new", "FASTPATH_MEMORY_SHARE is empty", code=2, FASTPATH_MEMORY_SHARE="")
+        self.do("fastpathd check --data new --gateway-listen ''")
+        self.do("fastpathd recover --from absent --data '' --dry-run", "--data is empty", code=2)
+        self.do("fastpathd debug --data absent state --raw-key ''", "--raw-key is empty", code=2)
+        self.do("fastpath-pair status --config ''", "--config is empty", code=2)
 
     def test_typed_json_without_the_flag(self):
         self.fill([{"id": 1}])
         typed = '{"id":1,"n":{"N":"5"}}'
-        for line in ("item update T --key 1 --update 'SET n = :n' --values '{\":n\":{\"N\":\"5\"}}'", f"item put T '{typed}'",
-                     "item update T --key 1 --set 'n={\"SS\":[\"a\"]}'", f"item batch-write 'put {self.table} {typed}'"):
-            self.do(line, "add --typed")
-        self.do("transact write", "add --typed", text=f'{{"Put":{{"table":"{self.table}","item":{typed}}}}}')
+        update = "item update T --key 1 --update 'SET n = :n' --values"
+        self.do(update + """ '{":n":{"N":"7"}}'""", "add --typed", code=2)
+        self.do("item update T --key 1 --set 'n={\"SS\":[\"a\"]}'", "add --typed", code=2)
         key = '{"id":{"N":"1"}}'
-        for line in (f"item get T --key '{key}'", f"item put T '{key}'", "item query T '{\"N\":\"1\"}'"):
+        for line in (f"item put T '{typed}'", f"item batch-write 'put {self.table} {typed}'", f"item get T --key '{key}'",
+                     "item query T '{\"N\":\"1\"}'"):
             self.do(line, "add --typed", code=1)
+        self.do("transact write", "add --typed", code=1, text=f'{{"Put":{{"table":"{self.table}","item":{typed}}}}}')
+        self.assertEqual(self.found("item scan T"), [{"id": 1}])
+        self.quiet(update + """ '{":n":{"M":{"N":{"S":"7"}}}}' --typed""")
+        self.assertEqual(self.found("--typed item scan T"), [{"id": {"N": "1"}, "n": {"M": {"N": {"S": "7"}}}}])
         self.quiet('item put T \'{"id":1,"n":{"N":"north"}}\'')
 
     def test_an_index_with_some_attributes(self):
@@ -75,31 +126,39 @@ class Warnings(Shop):
         self.do("item scan T --index by_s", "--whole-items")
 
     def test_names_of_a_table(self):
-        for place, (options, advice) in enumerate({
+        for options, advice in {
                 "--ttl expires:N": "Leave the type out", "--ttl 30d": "time of expiry", "--ttl meta.until": "cannot be a path",
                 "--counter likes:N": "Leave the type out", "--tag a=1,b=2": "one tag", "--tag team:red": "KEY=VALUE",
-                "--sort-key a,b": "NAME:S"}.items()):
-            self.assertIn(advice, self.run_line(f"table create names{place} --partition-key id {options}").stderr)
-        self.do("table update names0 --ttl off", "--no-ttl")
-        self.do("table untag names0 a=1", "without its value")
+                "--sort-key a,b": "NAME:S", "--global-index by_city=address.city:S": "top-level"}.items():
+            self.do(f"table create T --partition-key id {options}", advice, code=2)
+        self.assertIn('"a.b:S"', self.do("""--json table create T --partition-key '"a.b":S' --tag team:red= --counter n"""))
+        self.do("table update T --ttl off", "--no-ttl", code=2)
+        self.do("table untag T a=1", "without its value", code=2)
+        self.do("table untag T fastpath:counters", "keeps its counters", code=1)
 
     def test_times_of_expiry(self):
         self.fill([], "--partition-key id:N --ttl until")
         now = int(time.time())
-        for value, words in ((now * 1000, "never"), (3600, "never"), ('"2030-01-01"', "never"), (now - 60, "at once")):
-            self.do(f"item put T '{{\"id\":1,\"until\":{value}}}'", words)
-            self.do(f"item update T --key 2 --set 'until={value}'", words)
-        self.do(f"item put T '{{\"id\":1}}' --ttl {now}", "seconds from now")
-        self.quiet(f"item put T '{{\"id\":1,\"until\":{now + 3600}}}'")
+        for value, words, code in ((now * 1000, "never", 1), (3600, "never", 1), ('"2030-01-01"', "never", 1), (now - 60, "at once", 0)):
+            self.do(f"item put T '{{\"id\":1,\"until\":{value}}}'", words, code=code)
+            self.do(f"item update T --key 2 --set 'until={value}'", words, code=code)
+        self.do(f"item put T '{{\"id\":1}}' --ttl {now}", "seconds from now", code=2)
+        self.assertEqual(self.ids(), [])
+        for value in (now + 3600, 0, "null"):
+            self.quiet(f"item put T '{{\"id\":1,\"until\":{value}}}'")
+
+    def test_advice_can_be_pasted(self):
+        name = "it's $my keys"
+        self.do(f'master-key add "{name}"')
+        advice = [self.do(f'master-key add "{name}" --name next').split("run: ")[1]]
+        (self.here / name).chmod(0o644)
+        advice.insert(0, self.run_line(f'master-key list "{name}"').stderr.split("users: ")[1])
+        subprocess.run(["bash", "-ec", "".join(advice)], cwd=self.here, env={"PATH": f"{BIN}:{os.environ['PATH']}"}, check=True)
+        self.assertRegex(self.do(f'master-key list "{name}"'), "next +encrypts")
 
     def test_an_import_with_repeated_keys(self):
         self.fill([])
         self.do("import T", "line 4", "the same key", text="id,n\n1,1\n2,1\n1,2\n")
-
-    def test_a_key_that_replaces_another_file(self):
-        (self.here / "the.key").write_text("another secret")
-        self.do("key create first --read T --out the.key", "held something else")
-        self.assertNotIn("held something else", self.run_line("key replace first --out the.key").stderr)
 
     def test_exported_files(self):
         self.fill([{"id": 1}])
@@ -111,30 +170,85 @@ class Warnings(Shop):
         self.assertEqual(os.lstat(self.here / "a.json").st_mode & 0o777, 0o600)
 
 
-class Pauses(Shop):
-    def cancel(self, line, text):
-        terminal = self.terminal(line)
-        terminal.wait_for(f"{text}. Ctrl-C within 5 s cancels.")
-        terminal.type("\x03")
-        self.assertEqual(terminal.end(), -signal.SIGINT)
+class Files(Shop):
+    def keeps(self, name, *lines):
+        before = (self.here / name).read_bytes()
+        for line in lines:
+            self.do(line, "nothing was done", name, code=1)
+            self.assertEqual((self.here / name).read_bytes(), before, line)
 
-    def test_ctrl_c_saves_the_items(self):
+    def test_a_key_replaces_no_other(self):
+        self.do("key create admin --cluster admin --out admin.key")
+        self.do("key create adm --read T")
+        self.keeps("admin.key", "key create shop --read T --out admin.key", "key generate admin --out admin.key",
+                   "key replace adm --out admin.key", "--key-file admin.key key temporary --read T --out admin.key")
+        self.assertNotIn("shop", self.do("key list"))
+        self.do("master-key add backup.keys")
+        self.keeps("backup.keys", "key replace admin --out backup.keys")
+        (self.here / "profile").write_text("FASTPATH_ENDPOINTS=db:7400\n" + self.do("key replace adm --env"))
+        self.keeps("profile", "key replace adm --env --out profile")
+        self.do("key generate admin --out of_another_cluster")
+        self.keeps("of_another_cluster", "key replace admin --out of_another_cluster")
+
+    def test_a_key_replaces_its_own_earlier_secret(self):
+        for name, form in {"line": "", "env": "--env", "json": "--json"}.items():
+            (self.here / name).touch()
+            self.do(f"key create {name} --read T --out {name} {form}")
+            before = (self.here / name).read_text()
+            self.do(f"key replace {name} --out {name} {form}")
+            self.assertNotEqual((self.here / name).read_text(), before)
+            for _ in range(2):
+                self.do(f"--key-file line key temporary --read T --out {name}.temporary {form}")
+
+    def test_a_certificate_replaces_only_one_of_its_authority(self):
+        def make(*words):
+            return subprocess.run([ROOT / "cluster/make-certs", self.here, "client", *words], capture_output=True, check=False).returncode
+
+        for name in ("admin.key", "web.crt"):
+            (self.here / name).write_text("the only copy")
+            self.assertEqual((make(name.split(".")[0], "--new-key"), (self.here / name).read_text()), (1, "the only copy"))
+        self.assertEqual([make("app"), make("app"), make("app", "--new-key")], [0, 0, 0])
+
+    def test_an_export_replaces_only_an_export(self):
+        self.fill([{"id": 1}, {"id": 2}], "--partition-key id:N")
+        self.do("key generate --out root.key")
+        self.do("item delete T --where 'id = 2' --save old.json --yes")
+        (self.here / "other.json").write_text('{"name":"of another table"}\n')
+        for name in ("root.key", "old.json", "other.json"):
+            self.keeps(name, f"export T {name}")
+        for line in ("export T a.json", "export T a.json --typed", "export T a.csv --format csv") * 2:
+            self.do(line)
+
+
+class Losses(Shop):
+    def answer(self, line, text, keys):
+        terminal = self.terminal(line)
+        terminal.wait_for(f"{text}. Go on? [y/N]")
+        terminal.type(keys)
+        return terminal.end()
+
+    def test_a_terminal_asks(self):
         now = int(time.time())
         self.fill([{"id": n, "created": now - 600 if n < 1000 else 7, "until": now + 3600} for n in range(1002)])
         lost = f"1,000 of 1,002 items on {self.node.endpoint} would expire now"
-        self.cancel("table update T --ttl created --deletion-protection on", lost)
-        self.cancel("table delete T", f"1,002 items of {self.table} on {self.node.endpoint} would be deleted")
-        self.assertNotIn("Ctrl-C", self.shown("table update T --ttl until") + self.shown("table update T --ttl created --ttl-grace 1d"))
-        self.cancel("table update T --ttl-grace 1m", lost)
+        self.assertEqual(self.answer("table update T --ttl created --deletion-protection on", lost, "\n"), 1)
+        self.assertEqual(self.answer("table delete T", f"1,002 items of {self.table} on {self.node.endpoint} would be deleted", "n\n"), 1)
+        self.shown("table update T --ttl until")
+        self.shown("table update T --ttl created --ttl-grace 1d")
+        self.assertEqual(self.answer("table update T --ttl-grace 1m", lost, "\x04"), 1)
         self.assertEqual(len(self.ids()), 1002)
-        self.assertIn(lost, self.shown("table update T --ttl-grace 0"))
+        self.assertEqual(self.answer("table update T --ttl-grace 0", lost, "y\n"), 0)
         self.assertEqual(self.ids(), [1000, 1001])
-        self.assertNotIn("Ctrl-C", self.shown("table delete T --yes"))
+        self.shown("table delete T --yes")
 
-    def test_no_pause_without_a_terminal_or_a_loss(self):
-        self.fill([{"id": 1, "created": int(time.time()) - 60}])
-        self.quiet("table update T --ttl created")
-        self.assertNotIn("Ctrl-C", self.shown("table delete T"))
+    def test_a_script_needs_consent_to_expire_items(self):
+        self.fill([{"id": 1, "created": int(time.time()) - 60}, {"id": 2}])
+        self.do("table update T --ttl created", "1 of 2 items", "--yes", code=2)
+        self.quiet("table update T --ttl until")
+        self.assertEqual(self.ids(), [1, 2])
+        self.quiet("table update T --ttl created --yes")
+        self.assertEqual(self.ids(), [2])
+        self.quiet("table delete T")
 
 
 if __name__ == "__main__":

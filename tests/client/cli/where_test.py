@@ -68,7 +68,7 @@ class Where(Shop):
     def test_a_condition_on_one_item(self):
         self.fill([{"id": 1, "stock": 7}, {"id": 2, "stock": 7}])
         self.do("item delete T --key 1 --where 'stock < 5'", "CONDITION_FAILED", code=1)
-        self.do("item delete T --key '' --where 'stock = 7'", code=1)
+        self.do("item delete T --key '' --where 'stock = 7'", code=2)
         for command in ("delete T --key 1", "update T --key 1 --set stock=1", "put T '{\"id\": 1}'"):
             self.do(f"item {command} --where 'stokc <> 7'", "Did you mean `stock`", code=1)
         self.do("item update T --key 1 --where 'stock >= 5' --set stock=0")

@@ -205,7 +205,7 @@ class Recovery(GatewayTest):
     def test_the_command_line_says_what_is_wrong(self):
         restore = ("backup", "restore", archives(), "--table", self.table, "--at")
         self.check_fails(2, "is no time", *restore, "teatime")
-        self.check_fails(2, "it is empty", *restore, "")
+        self.check_fails(2, "is empty", *restore, "")
         self.check_fails(1, "add --at TIME", *restore[:-1])
         self.check_fails(0, "there is no archive in", "backup", "windows", archives() / "mistyped")
         self.check_fails(1, f"its archive reaches from {utc(window_of(self.table)[0])}", *restore, "2 days ago")

@@ -286,7 +286,7 @@ class CommandLineInS3(S3Test):
         self.check_fails(["backup", "list", self.folder], "S3 needs an access key", AWS_ACCESS_KEY_ID="", AWS_SECRET_ACCESS_KEY="")
         self.check_fails(["backup", "list", self.folder, "--s3-endpoint", "127.0.0.1"], "must be https://HOST")
         self.check_fails(["backup", "create", f"S3://{self.bucket}"], "s3://BUCKET/PREFIX")
-        self.check_fails(["backup", "list", self.folder, "--s3-endpoint", ""], "it is empty", 2)
+        self.check_fails(["backup", "list", self.folder, "--s3-endpoint", ""], "is empty", 2)
         for folder in (self.folder + "/", f"s3://{self.bucket}"):
             self.check_fails(["export", table, folder], "writes one object", 2)
         self.check_fails(["import", table, self.folder], "cannot read")

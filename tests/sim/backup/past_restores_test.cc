@@ -148,7 +148,8 @@ class LeftOut : public ::testing::Test {
     const absl::StatusOr<uint64_t> at_s = backup::LatestCommonTime(listing, tables, cluster);
     if (!at_s.ok()) return std::string(at_s.status().message());
     const auto chosen = backup::ChooseArchives(listing, tables, *at_s, cluster).value();
-    return absl::StrJoin(backup::PastLeftOut(listing, chosen, {*at_s, true, tables.empty()}), "\n");
+    const auto left = backup::PastLeftOut(listing, chosen, {*at_s, true, tables.empty()});
+    return absl::StrJoin(left.sentences, "\n") + (left.incomplete ? "\nincomplete" : "");
   }
 
   backup::ArchiveListing listing;
@@ -159,7 +160,8 @@ TEST_F(LeftOut, SoundArchivesGiveNoWarning) {
   Add("stock", 10, 1030);
   Add("gone", 10, 20).ended_s = 21;
   listing.archives.back().has_last_writes = true;
-  EXPECT_THAT(AtLatest(), AllOf(Not(HasSubstr("warning")), HasSubstr("stock (30 s)"),
+  EXPECT_THAT(AtLatest(), AllOf(Not(HasSubstr("warning")), Not(HasSubstr("incomplete")),
+                                HasSubstr("stock (30 s)"),
                                 HasSubstr("table gone is left out: it was deleted")));
   EXPECT_EQ(AtLatest({"orders"}), "");
 }
@@ -174,7 +176,8 @@ TEST_F(LeftOut, AStuckArchiveIsNamedWithAllThatItCosts) {
   for (const char* words :
        {"warning: the latest common time is held back by the archive of stuck", "orders (900 s)",
         "warning: table newer is left out: its recovery began after",
-        "warning: table off is left out", "warning: a newer archive of table again"}) {
+        "warning: table off is left out", "warning: a newer archive of table again",
+        "incomplete"}) {
     EXPECT_THAT(AtLatest(), HasSubstr(words));
   }
 }

@@ -13,6 +13,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/internal/io/tls/session.h"
+#include "partition/model/shell_word.h"
 
 namespace fastpath::client::internal {
 namespace {
@@ -42,7 +43,8 @@ absl::Status CheckFiles(const TlsFiles& files) {
     }
     if (!S_ISREG(info.st_mode)) return BadFile(file, "it is not a regular file");
     if (file == files.key_file && (info.st_mode & S_IRWXO) != 0) {
-      return BadFile(file, absl::StrCat("a private key must be closed to others: chmod o= ", file));
+      return BadFile(file, absl::StrCat("a private key must be closed to others: chmod o= ",
+                                        model::WordForShell(file)));
     }
   }
   return absl::OkStatus();

@@ -108,7 +108,7 @@ export const tableSteps = {
   },
   async "a table is emptied by its name, unless it is protected"() {
     const empty = (name) => type(field("Type the table's name to confirm"), name).then(() => press("Empty table"));
-    fastpath("table create full --partition-key name:B --sort-key a.b:N --protect");
+    fastpath("table create full --partition-key name:B --sort-key \"a.b\":N --protect");
     put("full", ...Array.from({ length: 112 }, (_, n) => ({ name: { B: btoa(n % 9) }, "a.b": { N: `${n}` }, more: { S: "x" } })));
     await visit("settings", { table: "full" });
     await press("Empty table");

@@ -1,0 +1,76 @@
+#include "client/cli/replaced_file.h"
+
+#include <filesystem>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "client/backup/store.h"
+#include "client/cli/storage.h"
+
+namespace fastpath::client::cli {
+namespace {
+
+// The longest line of an export: an item of 400 KiB in which every byte needs an escape.
+constexpr size_t kFileStartLimitBytes = 4u << 20;
+
+// Empty if the file has nothing to lose.
+absl::StatusOr<std::string> StartOfFile(const Context& context, const std::string& path) {
+  std::error_code none;
+  const bool remote = backup::IsS3Name(path);
+  if (!remote && !std::filesystem::is_regular_file(path, none)) return "";
+  const absl::StatusOr<backup::Location> file = Locate(context, path);
+  const auto source = file.ok() ? file->store()->Open(file->name()) : file.status();
+  // A key that may only write cannot tell whether the object exists. The write reports the rest.
+  if (!source.ok()) return remote ? absl::StatusOr<std::string>("") : source.status();
+  std::string start(kFileStartLimitBytes, '\0');
+  size_t size = 0;
+  while (size < start.size()) {
+    const absl::StatusOr<size_t> read = (*source)->Read(start.data() + size, start.size() - size);
+    if (!read.ok()) return read.status();
+    if (*read == 0) break;
+    size += *read;
+  }
+  start.resize(size);
+  return start;
+}
+
+bool BeginsAsExport(std::string_view start, const std::string& key) {
+  if (start.starts_with("\xef\xbb\xbf")) start.remove_prefix(3);
+  std::string line(start.substr(0, start.find('\n')));
+  if (line.starts_with("{\"")) {
+    return !line.starts_with("{\"fastpath_undo\":") &&
+           absl::StrContains(line, JsonWriter().String(key).Take() + ":");
+  }
+  line.erase(0, line.find_first_not_of("\"'"));  // The first column of CSV is the key.
+  return line.starts_with(key) && (line == key || absl::StrContains("\",:\r", line[key.size()]));
+}
+
+}  // namespace
+
+bool MayReplace(const Context& context, const std::string& path, WhyFileStays why_it_stays) {
+  const absl::StatusOr<std::string> start = StartOfFile(context, path);
+  if (start.ok() && start->find_first_not_of(" \t\r\n") == std::string::npos) return true;
+  const std::string why = start.ok()
+                              ? why_it_stays(*start)
+                              : absl::StrCat("cannot be read (", start.status().message(), ")");
+  if (why.empty()) return true;
+  PrintError(absl::StrCat("nothing was done: ", path, " ", why,
+                          ". Name another file, or first remove this one"));
+  return false;
+}
+
+Exit CheckExportMayReplace(Context& context, const std::string& path, const std::string& table,
+                           const std::optional<ChosenPast>& past) {
+  if (path == "-" || path.ends_with('/')) return kOk;
+  Exit exit = kOk;
+  const std::optional<api::Table> keys =
+      past ? past->archives.front().table() : Describe(context, table, exit);
+  if (!keys) return exit;
+  const auto why_it_stays = [&](std::string_view start) {
+    const bool earlier = BeginsAsExport(start, keys->partition_key().name());
+    return earlier ? "" : "exists, and is no export of " + table;
+  };
+  return MayReplace(context, path, why_it_stays) ? kOk : kRefused;
+}
+
+}  // namespace fastpath::client::cli

@@ -1,0 +1,53 @@
+"""A restore or verification that leaves out a table does the rest, and ends with 1."""
+
+import json
+import shutil
+import signal
+import unittest
+
+from node import Node, eventually
+from shop import BIN, Shop
+
+
+class Restores(Shop):
+    def archive_two_tables(self):
+        """Returns the archive of the table `lost`. The node that has written it has ended."""
+        (self.here / "node.toml").write_text("groups = 1\nbackup.archive_interval_ms = 200\n")
+        node = Node(BIN, self.here / "node", "--config", self.here / "node.toml", "--backup-folder", self.here / "archive")
+        self.addCleanup(node.end, signal.SIGKILL)
+        for table in ("kept", "lost"):
+            node.fastpath("table", "create", table, "--partition-key", "id:N")
+            node.fastpath("item", "put", table, '{"id":1}')
+            node.fastpath("table", "update", table, "--recovery", "1d")
+        eventually("both are archived", lambda: "verified kept, lost" in self.run_line("backup verify archive --at latest").stdout)
+        node.end()
+        self.do("backup verify archive --at latest")
+        return self.here / next(each["path"] for each in json.loads(self.do("--json backup windows archive")) if each["table"] == "lost")
+
+    def check_does_the_rest(self):
+        self.assertIn("verified kept as of", self.do("backup verify archive --at latest", "left out", "not all was done", code=1))
+        self.do("backup verify archive --at latest --table kept")
+        self.do("backup restore archive --at latest", "left out", "not all was done", code=1)
+        self.assertEqual(self.found("item scan kept"), [{"id": 1}])
+        self.do("table delete kept")
+
+    def test_a_missing_archive(self):
+        shutil.rmtree(self.archive_two_tables())
+        self.check_does_the_rest()
+
+    def test_an_archive_without_its_state(self):
+        shutil.rmtree(self.archive_two_tables() / "state")
+        self.check_does_the_rest()
+
+    def test_an_unreadable_archive(self):
+        for file in (self.archive_two_tables() / "state").iterdir():
+            file.write_text("damaged")
+        self.check_does_the_rest()
+
+    def test_a_backup_without_tables(self):
+        self.do("backup create backups")
+        self.do("backup restore backups", "has no tables", code=1)
+
+
+if __name__ == "__main__":
+    unittest.main()
