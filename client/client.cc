@@ -67,16 +67,29 @@ void SetCondition(const Condition& condition, Op& op) {
   if (condition.present()) *op.mutable_condition() = expression::Sendable(condition.proto());
 }
 
+// `no_fresh` is the client's option.
 template <class Options, class Request>
-absl::Status SetConsistency(const Options& options, Request& request) {
-  request.set_eventual(options.eventual);
-  if (!options.fresh) return absl::OkStatus();
-  request.set_fresh(api::FRESH_YES);
-  return options.eventual ? absl::InvalidArgumentError("a read cannot be both fresh and eventual")
-                          : absl::OkStatus();
+absl::Status SetFresh(const Options& options, bool no_fresh, Request& request) {
+  if (options.fresh && options.no_fresh)
+    return absl::InvalidArgumentError("a read cannot have both Fresh() and NoFresh()");
+  if (options.fresh) {
+    request.set_fresh(api::FRESH_YES);
+  } else if (!options.no_fresh && !no_fresh) {
+    request.set_fresh(api::FRESH_IF_SET);
+  }
+  return absl::OkStatus();
 }
 
-absl::Status FillGet(const Key& key, const GetOptions& options, api::GetRequest& get) {
+template <class Options, class Request>
+absl::Status SetConsistency(const Options& options, bool no_fresh, Request& request) {
+  request.set_eventual(options.eventual);
+  if (!options.eventual) return SetFresh(options, no_fresh, request);
+  return options.fresh ? absl::InvalidArgumentError("a read cannot be both fresh and eventual")
+                       : absl::OkStatus();
+}
+
+absl::Status FillGet(const Key& key, const GetOptions& options, bool no_fresh,
+                     api::GetRequest& get) {
   get.set_table(key.table);
   *get.mutable_key() = key.ToProto();
   get.set_return_capacity(options.return_capacity);
@@ -84,7 +97,7 @@ absl::Status FillGet(const Key& key, const GetOptions& options, api::GetRequest&
     if (!path.status().ok()) return path.status();
     *get.add_projection() = path.proto();
   }
-  return SetConsistency(options, get);
+  return SetConsistency(options, no_fresh, get);
 }
 
 }  // namespace
@@ -131,9 +144,8 @@ Operation<WriteAnswer> Client::Put(std::string table, const Item& item, PutOptio
 
 Operation<GetAnswer> Client::Get(const Key& key, GetOptions options) {
   api::Request request;
-  if (absl::Status status = FillGet(key, options, *request.mutable_get()); !status.ok()) {
-    return Impl::Invalid<GetAnswer>(impl_, status);
-  }
+  const absl::Status status = FillGet(key, options, impl_->no_fresh(), *request.mutable_get());
+  if (!status.ok()) return Impl::Invalid<GetAnswer>(impl_, status);
   return Impl::Ask<GetAnswer>(impl_, std::move(request), Target::Key(), options.deadline,
                               internal::GetAnswerOf);
 }
@@ -175,7 +187,8 @@ Operation<WriteAnswer> Client::Delete(const Key& key, DeleteOptions options) {
 Operation<BatchGetAnswer> Client::BatchGet(const std::vector<Key>& keys, GetOptions options) {
   std::vector<api::Request> requests;
   for (const Key& key : keys) {
-    const absl::Status status = FillGet(key, options, *requests.emplace_back().mutable_get());
+    const absl::Status status =
+        FillGet(key, options, impl_->no_fresh(), *requests.emplace_back().mutable_get());
     if (!status.ok()) return Impl::Invalid<BatchGetAnswer>(impl_, status);
   }
   return Impl::Make<BatchGetAnswer>(
@@ -234,7 +247,9 @@ Operation<TransactGetAnswer> Client::TransactGet(client::TransactGet transaction
   }
   api::TransactGetRequest request = transaction.proto();
   request.set_return_capacity(options.return_capacity);
-  if (options.fresh) request.set_fresh(api::FRESH_YES);
+  if (absl::Status status = SetFresh(options, impl_->no_fresh(), request); !status.ok()) {
+    return Impl::Invalid<TransactGetAnswer>(impl_, status);
+  }
   const int asked = request.items_size();
   return Impl::Make<TransactGetAnswer>(
       impl_,
@@ -281,7 +296,7 @@ namespace {
 
 // Fills the fields that queries and scans share. Fails if the options are invalid.
 template <class Options, class Request>
-absl::Status Fill(std::string table, const Options& options, Request& request) {
+absl::Status Fill(std::string table, const Options& options, bool no_fresh, Request& request) {
   request.set_table(std::move(table));
   request.set_limit(options.limit);
   request.set_count_only(options.count_only);
@@ -302,7 +317,7 @@ absl::Status Fill(std::string table, const Options& options, Request& request) {
     if (!path.status().ok()) return path.status();
     *request.add_projection() = path.proto();
   }
-  return SetConsistency(options, request);
+  return SetConsistency(options, no_fresh, request);
 }
 
 // Without a condition of its own, the query asks for equality with the prefix's last value.
@@ -318,7 +333,7 @@ void FillSort(const QueryOptions& options, api::SortCondition& sort) {
 
 Operation<Page> Client::Query(std::string table, Literal partition, QueryOptions options) {
   api::QueryRequest query;
-  if (absl::Status status = Fill(table, options, query); !status.ok()) {
+  if (absl::Status status = Fill(table, options, impl_->no_fresh(), query); !status.ok()) {
     return Impl::Invalid<Page>(impl_, status);
   }
   model::EncodeValue(*query.mutable_partition(), partition.value());
@@ -337,7 +352,7 @@ Operation<Page> Client::Query(std::string table, Literal partition, QueryOptions
 
 Operation<Page> Client::Scan(std::string table, ScanOptions options) {
   api::ScanRequest scan;
-  if (absl::Status status = Fill(table, options, scan); !status.ok()) {
+  if (absl::Status status = Fill(table, options, impl_->no_fresh(), scan); !status.ok()) {
     return Impl::Invalid<Page>(impl_, status);
   }
   scan.set_segment(options.segment);

@@ -90,6 +90,7 @@ struct GetOptions {
   GetOptions() {}
   GetOptions& Eventual(bool value = true) { return eventual = value, *this; }
   GetOptions& Fresh(bool value = true) { return fresh = value, *this; }
+  GetOptions& NoFresh(bool value = true) { return no_fresh = value, *this; }
   GetOptions& Projection(std::vector<Path> paths) { return projection = std::move(paths), *this; }
   GetOptions& ReturnCapacity(bool value = true) { return return_capacity = value, *this; }
   GetOptions& Deadline(Milliseconds value) { return deadline = value, *this; }
@@ -100,9 +101,12 @@ struct GetOptions {
   std::vector<Path> projection;  // Empty: the whole item.
   bool return_capacity = false;
   Milliseconds deadline{0};
-  // The read sees every commit that PostgreSQL acknowledged before it began, or fails within a
-  // second with NOT_FRESH. INVALID: it is eventual, or the table's mappings lack `fresh = true`.
+  // If the table has fresh reads, a strong read sees every commit that PostgreSQL acknowledged
+  // before it began, or fails within a second with NOT_FRESH. With `fresh` the read insists on
+  // that: it is INVALID if it is eventual, or if the table has no fresh reads.
   bool fresh = false;
+  // The read is strong, but does not wait for the pair. So it may miss commits of PostgreSQL.
+  bool no_fresh = false;
 };
 
 struct CallOptions {

@@ -79,6 +79,9 @@ struct Options {
   // Runs once for each call, just before the program gets the result, and on the same thread. So
   // several threads may run it at once. It must not block, and an exception ends the process.
   std::function<void(const CallReport&)> on_call = {};
+
+  // Every read has GetOptions::no_fresh, unless it has `fresh`.
+  bool no_fresh = false;
 };
 
 inline constexpr std::chrono::minutes kDeadlineLimit{9};

@@ -90,6 +90,7 @@ struct QueryOptions {
   QueryOptions& StartAfter(std::optional<Key> key);
   QueryOptions& Eventual(bool value = true) { return eventual = value, *this; }
   QueryOptions& Fresh(bool value = true) { return fresh = value, *this; }
+  QueryOptions& NoFresh(bool value = true) { return no_fresh = value, *this; }
   QueryOptions& ReturnCapacity(bool value = true) { return return_capacity = value, *this; }
   QueryOptions& Deadline(Milliseconds value) { return deadline = value, *this; }
 
@@ -110,7 +111,8 @@ struct QueryOptions {
   // If the index's sort key has several attributes: the first ones equal these values, and `sort`
   // is about the next one.
   std::vector<Literal> sort_prefix;
-  bool fresh = false;  // As GetOptions::fresh, for each page.
+  bool fresh = false;  // These two are as in GetOptions, for each page.
+  bool no_fresh = false;
 };
 
 struct ScanOptions {
@@ -129,6 +131,7 @@ struct ScanOptions {
   ScanOptions& StartAfter(std::optional<Key> key);
   ScanOptions& Eventual(bool value = true) { return eventual = value, *this; }
   ScanOptions& Fresh(bool value = true) { return fresh = value, *this; }
+  ScanOptions& NoFresh(bool value = true) { return no_fresh = value, *this; }
   ScanOptions& ReturnCapacity(bool value = true) { return return_capacity = value, *this; }
   ScanOptions& Deadline(Milliseconds value) { return deadline = value, *this; }
 
@@ -145,7 +148,8 @@ struct ScanOptions {
   Milliseconds deadline{0};
   std::string index;
   bool whole_items = false;
-  bool fresh = false;  // As GetOptions::fresh, for each page.
+  bool fresh = false;  // These two are as in GetOptions, for each page.
+  bool no_fresh = false;
 };
 
 struct Page {

@@ -96,8 +96,9 @@ struct TransactOptions {
   // last cancellation. (It always does so for reads, and for writes that gave way to an older one
   // or lost their coordinator before the decision.)
   TransactOptions& RetryConflicts(bool value = true) { return retry_conflicts = value, *this; }
-  // For reads, as GetOptions::Fresh. All tables need the setting.
+  // These two are for reads, as in GetOptions. With Fresh, all tables need fresh reads.
   TransactOptions& Fresh(bool value = true) { return fresh = value, *this; }
+  TransactOptions& NoFresh(bool value = true) { return no_fresh = value, *this; }
   TransactOptions& ReturnCapacity(bool value = true) { return return_capacity = value, *this; }
   TransactOptions& Deadline(std::chrono::milliseconds value) { return deadline = value, *this; }
 
@@ -105,6 +106,7 @@ struct TransactOptions {
   bool return_capacity = false;
   std::chrono::milliseconds deadline{0};  // 0: the client's.
   bool fresh = false;
+  bool no_fresh = false;
 };
 
 struct TransactWriteAnswer {

@@ -18,7 +18,7 @@ Items::Items(const std::string& endpoint, std::string table, bool fresh)
 }
 
 client::Operation<client::GetAnswer> Items::Get(uint64_t id) {
-  return client_->Get({table_, id}, client::GetOptions().Fresh(fresh_));
+  return client_->Get({table_, id}, client::GetOptions().Fresh(fresh_).NoFresh(!fresh_));
 }
 
 std::optional<client::Item> Items::Take(client::Result<client::GetAnswer> got) {

@@ -90,6 +90,7 @@ class Database {
 client::Client Connect(const Options& options) {
   client::Options to;
   to.endpoints = absl::StrSplit(options.endpoints, ',');
+  to.no_fresh = true;  // It measures when a commit arrives.
   absl::StatusOr<client::Client> client = client::Client::Connect(to);
   if (!client.ok()) Fail(std::string(client.status().message()));
   return *std::move(client);

@@ -53,7 +53,8 @@ void MeasurePath(Repository& repository, const MixOptions& options) {
     const client::Key key(kDocuments, random.Below(options.documents));
     const auto begun = SteadyNow();
     if (random.Below(2) == 0) {
-      if (!repository.fastpath().Get(key).Wait().ok()) Fail("a get failed");
+      if (!repository.fastpath().Get(key, client::GetOptions().NoFresh()).Wait().ok())
+        Fail("a get failed");
       bare.Record(NanosSince(begun));
     } else if (OrFail(repository.Get(key)).store == hybrid::Store::kFastpath) {
       misses.Record(NanosSince(begun));

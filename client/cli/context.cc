@@ -75,6 +75,7 @@ Client& Context::client() {
     Options options = connection();
     options.key_file = key_file;
     options.background = background;
+    options.no_fresh = no_fresh;
     absl::StatusOr<std::vector<std::string>> of_one = EndpointsOfOneCluster(options);
     if (!of_one.ok()) {
       std::exit(
@@ -227,6 +228,8 @@ Exit Report(const Context& context, const Failure& failure) {
     WriteRaw(stderr, absl::StrCat("the item is ", model::Printable(json.text(), "\n"), "\n"));
   }
   if (!context.json) PrintReasons(context, failure.reasons);
+  if (failure.code == api::NOT_FRESH && !context.fresh)
+    PrintNote("With --no-fresh the command reads the items as they are, which may be old.");
   return ExitOf(failure);
 }
 
@@ -280,8 +283,15 @@ std::optional<api::Table> Describe(Context& context, const std::string& table, E
 }
 
 void AddFresh(CLI::App& command, Context& context) {
-  command.add_flag("--fresh", context.fresh,
-                   "See all commits of PostgreSQL so far, or fail. Its mappings need fresh = true");
+  command
+      .add_flag("--fresh", context.fresh,
+                "Fail unless the table has fresh reads, which see all commits of PostgreSQL")
+      ->excludes(AddNoFresh(command, context));
+}
+
+CLI::Option* AddNoFresh(CLI::App& command, Context& context) {
+  return command.add_flag("--no-fresh", context.no_fresh,
+                          "Do not wait for the pair; the items may lack commits of PostgreSQL");
 }
 
 }  // namespace fastpath::client::cli

@@ -36,7 +36,8 @@ struct Context {
   double timeout_s = 10;
   bool json = false;
   bool typed = false;
-  bool fresh = false;  // The command is a fresh read.
+  bool fresh = false;     // The command insists on a fresh read.
+  bool no_fresh = false;  // See Options.
   std::string key_file;
   std::string s3_endpoint;
   std::string s3_profile;
@@ -109,6 +110,8 @@ std::optional<std::string> ReadArgument(const std::string& argument);
 // Asks the cluster. On failure, prints an error and returns nothing. A fresh read must not wait for
 // meta's leader, so it takes the table from the map if it can.
 std::optional<api::Table> Describe(Context& context, const std::string& table, Exit& exit);
+// Adds --fresh and --no-fresh.
 void AddFresh(CLI::App& command, Context& context);
+CLI::Option* AddNoFresh(CLI::App& command, Context& context);
 
 }  // namespace fastpath::client::cli

@@ -236,12 +236,13 @@ CLI::Option* AddKey(CLI::App* command, ItemArguments& arguments) {
       "{\"id\":\"a\"}; or the partition key's value: a; or [partition, sort]; or @FILE");
 }
 
-void AddKeyOrWhere(CLI::App* command, ItemArguments& arguments) {
+void AddKeyOrWhere(CLI::App* command, Context& context, ItemArguments& arguments) {
   AddKey(command, arguments);
   AddWhereOption(*command, arguments.where,
                  "All items for which this holds, in PartiQL: \"total < 5 AND city = 'Bonn'\"; "
                  "with --key, a condition on that item");
   AddBulkOptions(*command, arguments.bulk);
+  AddNoFresh(*command, context)->needs("--where")->excludes("--key")->group("All matching items");
 }
 
 void AddCapacity(CLI::App* command, ItemArguments& arguments) {
@@ -286,7 +287,7 @@ void AddItemCommands(CLI::App& app, Context& context, Exit& exit) {
 
   auto remove = std::make_shared<ItemArguments>();
   command = Add(item, context, exit, "delete", "Delete an item, or all that match", remove, Delete);
-  AddKeyOrWhere(command, *remove);
+  AddKeyOrWhere(command, context, *remove);
   AddConditionOptions(command, *remove);
   AddCapacity(command, *remove);
   AddReturns(command, *remove, {"none", "old"});
@@ -294,7 +295,7 @@ void AddItemCommands(CLI::App& app, Context& context, Exit& exit) {
   auto update = std::make_shared<ItemArguments>();
   command = Add(item, context, exit, "update", "Change or create an item, or change all that match",
                 update, Change);
-  AddKeyOrWhere(command, *update);
+  AddKeyOrWhere(command, context, *update);
   AddUpdateOptions(command, *update);
   AddConditionOptions(command, *update);
   AddCapacity(command, *update);

@@ -22,7 +22,7 @@ Condition ExpiresNow(const std::string& attribute, uint32_t grace_s) {
 std::string LossByExpiry(Context& context, const api::Table& table, const std::string& name,
                          uint32_t grace) {
   Pages pages(context.client(), table.name(),
-              ScanOptions().Filter(ExpiresNow(name, grace)).CountOnly());
+              ScanOptions().NoFresh().Filter(ExpiresNow(name, grace)).CountOnly());
   Progress progress("counting", 0, false);
   uint64_t expiring = 0, examined = 0;
   std::string problem;

@@ -293,7 +293,8 @@ Exit GetTogether(Context& context, const TransactArguments& arguments) {
   }
   const Result<TransactGetAnswer> got =
       context.client()
-          .TransactGet(transaction, TransactOptions().ReturnCapacity(arguments.capacity))
+          .TransactGet(transaction,
+                       TransactOptions().Fresh(context.fresh).ReturnCapacity(arguments.capacity))
           .Wait();
   if (!got.ok()) return Report(context, got.failure());
   if (context.json) {
@@ -375,6 +376,7 @@ void AddTransactCommands(CLI::App& app, Context& context, Exit& exit) {
   auto get = std::make_shared<TransactArguments>();
   command = AddTransactCommand(transact, context, exit, "get",
                                "Read up to 100 items as of one moment", get, GetTogether);
+  AddFresh(*command, context);
   command->footer(kGetFooter);
 }
 

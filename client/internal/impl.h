@@ -23,7 +23,9 @@ class Client::Impl {
   static constexpr const char* kUnreported = nullptr;
 
   explicit Impl(Options options)
-      : on_call_(std::move(options.on_call)), loop_(internal::StartLoop(std::move(options))) {}
+      : on_call_(std::move(options.on_call)),
+        no_fresh_(options.no_fresh),
+        loop_(internal::StartLoop(std::move(options))) {}
   ~Impl() {
     if (process_.inherited()) internal::Abandon(loop_);
   }
@@ -31,6 +33,7 @@ class Client::Impl {
     if (!process_.inherited()) loop_->Stop();
   }
   static std::shared_ptr<Impl> Of(const Client& client) { return client.impl_; }
+  bool no_fresh() const { return no_fresh_; }
 
   // True once for each subject. A forked child must not take its parent's lock.
   bool IsFirstLook(std::string subject) {
@@ -187,6 +190,7 @@ class Client::Impl {
 
   const internal::ProcessMark process_;
   const internal::CallWatch::Hook on_call_;
+  const bool no_fresh_;
   std::unique_ptr<internal::Loop> loop_;
   internal::OnceSet looks_;
 };

@@ -68,7 +68,7 @@ Operation<Number> Counter::Read(CallOptions options) {
   // Reads the whole attribute, because a projection would renumber a list's elements.
   const Path whole = internal::Named(attribute_.proto().steps(0).name());
   return internal::Then<Number>(
-      client_->Get(key_, GetOptions().Projection({whole}).Deadline(options.deadline)),
+      client_->Get(key_, GetOptions().NoFresh().Projection({whole}).Deadline(options.deadline)),
       [path = attribute_.proto()](Result<GetAnswer> got) -> Result<Number> {
         if (!got.ok()) return got.failure();
         return NumberIn(got->item, path);
@@ -102,8 +102,8 @@ Operation<Number> ShardedCounter::Read(CallOptions options) {
   if (!status_.ok()) return internal::Refused<Number>(*client_, status_);
   std::vector<Key> keys;
   for (uint32_t shard = 0; shard < shards_; ++shard) keys.push_back(ShardAt(shard));
-  return internal::Then<Number>(client_->BatchGet(keys, GetOptions().Deadline(options.deadline)),
-                                Sum);
+  return internal::Then<Number>(
+      client_->BatchGet(keys, GetOptions().NoFresh().Deadline(options.deadline)), Sum);
 }
 
 Key ShardedCounter::ShardAt(uint64_t shard) const {

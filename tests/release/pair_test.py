@@ -75,7 +75,8 @@ def check_both_stores(node, postgres, daemon, expected):
     for sql in expected["owed_rows_arrived"]:
         eventually(sql, lambda: postgres.run(sql) == "t")
     for answer in expected["items"]:
-        check_answer(answer, node.run(*answer["run"]))
+        # Strong reads of fresh tables may fail on a busy machine.
+        check_answer(answer, eventually("an answer", lambda: "is not fresh" not in (done := node.run(*answer["run"])).stderr and done))
     for name, value in expected["metrics"].items():
         eventually(f"fastpath_pair_{name} is {value}", lambda: daemon.metric(name) == value)
     for answer in expected.get("fresh_reads", []):

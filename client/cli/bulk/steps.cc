@@ -40,8 +40,9 @@ Key KeyOfBulkItem(const api::Table& table, const Item& item) {
 Result<std::vector<GetAnswer>> ReadAgain(Client& client, const api::Table& table,
                                          const std::vector<const Item*>& items) {
   std::vector<GetAnswer> answers;
-  for (Result<GetAnswer>& got : RunDespiteBudget<GetAnswer>(
-           items.size(), [&](size_t i) { return client.Get(KeyOfBulkItem(table, *items[i])); })) {
+  for (Result<GetAnswer>& got : RunDespiteBudget<GetAnswer>(items.size(), [&](size_t i) {
+         return client.Get(KeyOfBulkItem(table, *items[i]), GetOptions().NoFresh());
+       })) {
     if (!got.ok()) return got.failure();
     answers.push_back(std::move(*got));
   }

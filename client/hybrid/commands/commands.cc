@@ -31,6 +31,7 @@ std::optional<PairConfig> ReadConfig(const std::string& file, Exit& exit, std::s
     return std::nullopt;
   }
   config->fastpath.upkeep = true;
+  config->fastpath.no_fresh = true;  // The daemon would await itself, and commands run without it.
   if (text != nullptr) *text = read.str();
   exit = kOk;
   return *std::move(config);

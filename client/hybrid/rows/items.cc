@@ -31,7 +31,8 @@ absl::StatusOr<std::vector<client::BatchItem>> ReadItems(client::Client& client,
   while (!left.empty()) {
     std::vector<client::Key> asked;
     for (const size_t i : left) asked.push_back(keys[i].item);
-    const Result<client::BatchGetAnswer> answer = client.BatchGet(asked).Wait();
+    const Result<client::BatchGetAnswer> answer =
+        client.BatchGet(asked, client::GetOptions().NoFresh()).Wait();
     if (!answer.ok()) return ToStatus(answer.failure(), "read items");
     std::vector<bool> done(left.size(), true);
     for (const client::BatchLeft& each : answer->unprocessed) {

@@ -73,7 +73,8 @@ class Reads(fresh_reads.Case):
 
     def commands(self, table: str, *options: str) -> dict[str, subprocess.CompletedProcess[str]]:
         run, table = functools.partial(self.world.fastpath.run, "--json"), self.named(table)
-        return attempt_together({
+        together = {"transact": lambda: run("transact", "get", *options, text=f'{{"Get": {{"table": "{table}", "key": [1, "row1"]}}}}')}
+        return attempt_together(({} if "--eventual" in options else together) | {
             "get": lambda: run("item", "get", table, "--key", '[1, "row1"]', *options),
             "query": lambda: run("item", "query", table, "1", *options),
             "scan": lambda: run("item", "scan", table, *options),
@@ -90,16 +91,36 @@ class Reads(fresh_reads.Case):
         with self.paused_stream():
             self.sql("UPDATE $t SET price = 77")
             self.assert_commands_refused("is not fresh", "$t", "--fresh")
-            for done in self.commands("$t").values():  # Other strong reads are as without the setting.
+            self.assert_commands_refused("is not fresh", "$t")
+            for done in self.commands("$t", "--no-fresh").values():
                 self.assertIn('"price":1', done.stdout)
 
         def all_answer() -> bool:
-            ended = self.commands("$t", "--fresh").values()
+            ended = [*self.commands("$t", "--fresh").values(), *self.commands("$t").values()]
             self.assertEqual([done for done in ended if '"price":77' not in done.stdout and "is not fresh" not in done.stderr], [])
             return all(done.returncode == 0 for done in ended)
         pair.eventually("the commands read the commit", all_answer)
         self.assert_commands_refused("both fresh and eventual", "$t", "--fresh", "--eventual")
         self.assert_commands_refused("set `fresh = true`", "$t_plain", "--fresh")
+        for done in self.commands("$t_plain").values():
+            self.assertIn('"price":1', done.stdout)
+
+    def test_commands_without_the_daemon(self) -> None:
+        self.make_indexed()
+        self.begin(rows=1)
+        self.daemon.end()
+        self.sql("UPDATE $t SET price = 77")
+        self.assert_commands_refused("--no-fresh", "$t")
+        undo = self.world.folder / "undo.jsonl"
+        change = ("item", "update", self.name, "--where", "price = 1", "--set", "mine=1", "--yes", "--save", str(undo))
+        self.assertIn("is not fresh", self.world.fastpath.run(*change).stderr)
+        self.fastpath(*change, "--no-fresh")
+        self.assertIn('"mine":1', self.fastpath("export", "--quiet", "$t"))
+        self.fastpath("item", "undo", "$t", undo)
+        self.assertNotIn("mine", self.fastpath("export", "--quiet", "$t"))
+        self.fastpath("cluster", "verify-index", "$t")
+        self.fastpath("backup", "create", self.world.fastpath.data / self.name, "--table", "$t")
+        self.daemon.do("check")
 
     @effort.only_long  # Only that run has three nodes.
     def test_the_cluster_has_no_quorum(self) -> None:

@@ -48,7 +48,7 @@ std::string Change(const std::string& table, int row, int cycle) {
 }
 
 std::string Read(Client& client, const std::string& table, int row) {
-  const auto got = client.Get(Key(table, row)).Wait();
+  const auto got = client.Get(Key(table, row), fastpath::client::GetOptions().NoFresh()).Wait();
   if (!got.ok()) Fail(got.message());
   if (!got->item) return "nothing";
   const auto* const n = got->item->Find("n");

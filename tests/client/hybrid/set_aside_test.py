@@ -128,7 +128,7 @@ class NotesTest(Case):
         with open(self.daemon.log, "ab") as log:  # The copy pauses for two seconds before its last page.
             self.daemon.process = subprocess.Popen([pair.BIN / "fastpath-pair", "run", "--config", self.daemon.config,
                                                     "--backfill-rows-per-second", "2000"], stderr=log)
-        pair.eventually("the copy has begun", lambda: _world.fastpath.run("item", "get", self.name, "--key", '{"id":1}').returncode == 0)
+        pair.eventually("it copies", lambda: _world.fastpath.run("item", "get", self.name, "--key=1", "--eventual").returncode == 0)
         self.sql("DELETE FROM {t} WHERE id = 4098; UPDATE {t} SET n = 1 WHERE id = 4099")
         pair.eventually("the rows are copied", lambda: self.daemon.said("mapping_live"))
         self.noted("id=4100")

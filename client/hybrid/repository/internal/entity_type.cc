@@ -78,7 +78,7 @@ Expected<client::GetAnswer> Request::GetItem(Instant limit) const {
   const Instant begun = stores.Now();
   Expected<client::GetAnswer> got =
       Await(stores.item_gets, ErrorOfRead,
-            stores.fastpath.Get(key, client::GetOptions().Deadline(TimeLeft(limit))));
+            stores.fastpath.Get(key, client::GetOptions().NoFresh().Deadline(TimeLeft(limit))));
   if (got.ok()) stores.NoteTime(stores.round_trip_us, begun);
   return got;
 }

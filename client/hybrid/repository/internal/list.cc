@@ -110,7 +110,10 @@ Expected<Cached> ReadPage(Request& request, client::QueryOptions query,
   entry.version =
       request.type.cache.Changes(query.index.empty() ? &request.key.partition : nullptr);
   if (!query.index.empty()) entry.until = request.type.cache.IndexQueryValidUntil();
-  query.Eventual(false).WholeItems(!query.index.empty()).Deadline(TimeLeft(request.until));
+  query.Eventual(false)
+      .NoFresh(!query.fresh)
+      .WholeItems(!query.index.empty())
+      .Deadline(TimeLeft(request.until));
   Expected<client::Page> found =
       Await(stores.item_queries, ErrorOfRead,
             stores.fastpath.Query(request.key.table, request.key.partition, std::move(query)));
@@ -157,7 +160,7 @@ Expected<PagePtr> ListEntities(Request& request, const client::QueryOptions& que
     return page;
   };
   Expected<Cached> entry =
-      cache.Allows(options) && options.after.entity.empty()
+      cache.Allows(options) && options.after.entity.empty() && !query.fresh
           ? request.stores.queries.Get(QueryKey(request, query), request.until, accept, read)
           : read();
   cache.CountRead(options, request.store == Store::kCache);

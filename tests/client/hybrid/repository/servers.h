@@ -116,7 +116,8 @@ class Process {
     return rows->front().size() == 0 ? "no row" : std::string(rows->front().text(0, 0));
   }
   Entity ItemOf(const Key& key) {
-    return {Must(repository_->fastpath().Get(key)).item.value_or(client::Item())};
+    return {Must(repository_->fastpath().Get(key, client::GetOptions().NoFresh()))
+                .item.value_or(client::Item())};
   }
   void AwaitItem(const Key& key, const std::string& title) {
     Eventually("an item titled " + title, [&] { return ItemOf(key).Text("title") == title; });
