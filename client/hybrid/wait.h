@@ -40,8 +40,8 @@ class PairWaiter {
   //   InvalidArgument     no position, or no such mapping
   absl::StatusOr<Lsn> Wait(std::string_view position, std::chrono::milliseconds limit,
                            const std::string& mapping = "") const;
-  // The same, after a migration. Wait may overlook a change of the catalogue of the last 2 seconds;
-  // this call overlooks none. InvalidArgument also from a daemon that is too old for it.
+  // The same, but the daemon first reads the whole catalogue, and its own state in Fastpath.
+  // InvalidArgument also from a daemon that is too old for it.
   absl::StatusOr<Lsn> WaitAfterMigration(std::string_view position, std::chrono::milliseconds limit,
                                          const std::string& mapping = "") const;
 

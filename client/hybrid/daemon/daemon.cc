@@ -25,6 +25,7 @@
 #include "client/hybrid/daemon/refills.h"
 #include "client/hybrid/daemon/status_page.h"
 #include "client/hybrid/daemon/wait_flush.h"
+#include "client/hybrid/daemon/wait_watch.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/postgres/times.h"
 #include "client/hybrid/projector/bulletin.h"
@@ -357,6 +358,7 @@ absl::Status Daemon::Follow() {
   const AnyStop end_of_stream({stop_, holder_->lost(), file_.changed(), keeper.changed(),
                                mappings.absent_is_back(), monitor.moved()});
   const WaitFlush flush(postgres_, waiting_, counters_);
+  const WaitWatch watch(postgres_, waiting_);
   const BackfillOptions copying{postgres_,
                                 generation,
                                 options_.backfill_rows_per_second,

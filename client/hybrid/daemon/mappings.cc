@@ -256,6 +256,7 @@ std::vector<MappingState*> Mappings::TakeFindings() {
     entry.OnFinding(found.proof, found.problem, preparations_.Busy(entry.mapping().into),
                     Clock::now());
     if (entry.proof() != before) LogLeftSecrets(before, *entry.proof());
+    if (entry.proof() != before) waiting_.SetWatch(entry.name(), WatchOf(*entry.proof()));
     if (entry.NeedsJudging()) changed.push_back(&entry);
   }
   if (!changed.empty()) ++revision_;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/hybrid/daemon/wait_watch.h"
 #include "client/hybrid/postgres/hidden_read_only.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/projector/notes.h"
@@ -250,7 +251,7 @@ bool Rounds::Round(const Asks& asks) {
     NoteTrouble(kNoStream);
     return false;
   }
-  const absl::StatusOr<LogEnd> end = ReadLogEnd();
+  const absl::StatusOr<LogEnd> end = ReadLogEnd(MappingsOf(asks));
   if (!end.ok() || end->sender != stream.sender) {
     postgres_.reset();  // It may lead to a former primary.
     NoteTrouble(end.ok() ? kNoStream : Words(end.status()));
@@ -278,17 +279,30 @@ bool Rounds::Round(const Asks& asks) {
     barriers.back().filled = ask.filled;
     barriers.back().reads = ask.reads;
     barriers.back().reports = ask.form == AskForm::kReads;
+    barriers.back().round = began;
   }
   lock.unlock();
   room_.Await(std::move(barriers), end->flushed);
   return true;
 }
 
+std::set<std::string> Rounds::MappingsOf(const Asks& asks) {
+  std::set<std::string> names;
+  std::lock_guard lock(mutex_);
+  for (const auto& [kind, ask] : asks) {
+    const auto found = tables_.find(std::get<std::string>(kind));
+    if (found == tables_.end() || found->second.mappings == nullptr) continue;
+    names.insert(found->second.mappings->begin(), found->second.mappings->end());
+  }
+  return names;
+}
+
 absl::StatusOr<Postgres> Rounds::Connect() {
   absl::StatusOr<Postgres> made = Postgres::Connect(options_);
   if (!made.ok()) return made;
   const absl::StatusOr<Rows> prepared = made->Query(
-      absl::StrCat("PREPARE fastpath_round AS SELECT pg_catalog.pg_current_wal_insert_lsn(), ",
+      absl::StrCat(WatchStatements::Settings(),
+                   "; PREPARE fastpath_round AS SELECT pg_catalog.pg_current_wal_insert_lsn(), ",
                    "pg_catalog.pg_current_wal_flush_lsn(), (SELECT active_pid FROM ",
                    "pg_catalog.pg_get_replication_slots() WHERE slot_name = ", made->Quote(slot_),
                    "), ", kServerStartSql, ", ", kSettingsLoadedSql, "; SELECT ",
@@ -305,14 +319,16 @@ absl::StatusOr<Postgres> Rounds::Connect() {
 }
 
 // The flush position cannot serve as the end: it lacks asynchronous commits.
-absl::StatusOr<Rounds::LogEnd> Rounds::ReadLogEnd() {
+absl::StatusOr<Rounds::LogEnd> Rounds::ReadLogEnd(const std::set<std::string>& mappings) {
   if (!postgres_) {
     absl::StatusOr<Postgres> made = Connect();
     if (!made.ok()) return made.status();
     postgres_ = *std::move(made);
+    watches_ = {};
   }
   ++counters_.rounds;
-  const absl::StatusOr<Rows> rows = postgres_->Query("EXECUTE fastpath_round", kReadingLogEnd);
+  const absl::StatusOr<Rows> rows =
+      RunWatches(*postgres_, watches_, room_, mappings, "EXECUTE fastpath_round", kReadingLogEnd);
   if (!rows.ok()) return rows.status();
   if (!settings_loaded_.empty() && rows->text(0, 4) != settings_loaded_) {
     return absl::UnavailableError("PostgreSQL has reloaded its settings, and may be read-only now");

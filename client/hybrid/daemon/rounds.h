@@ -1,6 +1,7 @@
 // The daemon's part of fresh reads (client/hybrid/DESIGN.md "Fresh reads"). It polls each table's
 // relay for barriers. One statement, a round, then reads the end of PostgreSQL's log for all
 // barriers that came before it began. Each is answered once its table has the commits up to there.
+// The same round trip runs the watches of the asked mappings (catalogue_watch.h).
 // A barrier with keys also joins a later round, once its keys are filled. A barrier with `reads`
 // or `by_key` needs only the commits of its own items.
 //
@@ -25,6 +26,7 @@
 #include "absl/status/statusor.h"
 #include "client/client.h"
 #include "client/hybrid/daemon/asked_keys.h"
+#include "client/hybrid/daemon/catalogue_watch.h"
 #include "client/hybrid/daemon/wait_room.h"
 #include "client/hybrid/mapping/pair_config.h"
 #include "client/hybrid/postgres/postgres.h"
@@ -98,7 +100,8 @@ class Rounds {
   bool Round(const Asks& asks);
   WaitRoom::OpenStream BeginRound();
   absl::StatusOr<Postgres> Connect();
-  absl::StatusOr<LogEnd> ReadLogEnd();
+  std::set<std::string> MappingsOf(const Asks& asks);
+  absl::StatusOr<LogEnd> ReadLogEnd(const std::set<std::string>& mappings);
   void NoteTrouble(std::string why);
   // Fails the asks that cannot wait for another round, and keeps the others.
   void Postpone(const Asks& asks);
@@ -123,7 +126,8 @@ class Rounds {
   AskedKeys& keys_;
   Projector& projector_;
   Counters& counters_;
-  std::optional<Postgres> postgres_;  // Only the rounds' thread uses these two.
+  std::optional<Postgres> postgres_;  // Only the rounds' thread uses these three.
+  WatchStatements watches_;
   std::string settings_loaded_;  // When the connection was made. Empty: a reload does not matter.
 
   std::mutex mutex_;  // Taken after the room's.

@@ -11,6 +11,8 @@ namespace {
 // How late the end of a request's time, of a hold or of the lease may be noticed.
 constexpr std::chrono::milliseconds kRoomSlice{20};
 constexpr std::chrono::milliseconds kHopeForLook{1000};
+// If a request lacks only the catalogue, it gets this long for watches, even past its limit.
+constexpr std::chrono::milliseconds kTimeForWatches{250};
 
 HttpAnswer RoomIsFull() {
   return WaitAnswer(503, std::nullopt, absl::StrCat(WaitRoom::kLimit, " requests wait already"));
@@ -151,6 +153,7 @@ void WaitRoom::SetMappings(std::vector<std::string> mappings) {
   };
   std::erase_if(hold_ups_, left);
   std::erase_if(spaces_, left);
+  std::erase_if(watching_, left);
 }
 
 void WaitRoom::Looked(Clock::time_point begun) {
@@ -160,7 +163,9 @@ void WaitRoom::Looked(Clock::time_point begun) {
 }
 
 bool WaitRoom::LacksLookLocked(const Waiter& waiter, Clock::time_point now) const {
-  return looked_ < (waiter.exact || now < waiter.hope_until ? waiter.came : waiter.came - kLookAge);
+  if (waiter.exact || now < waiter.hope_until) return looked_ < waiter.came;
+  return looked_ < waiter.came - kLookAge ||
+         MayMissChangeLocked(MappingsOfLocked(waiter), waiter.came);
 }
 
 bool WaitRoom::WantsLook(std::chrono::milliseconds limit, const std::stop_token& stop) {
@@ -262,7 +267,9 @@ std::optional<HttpAnswer> WaitRoom::JudgeLocked(Waiter& waiter, Clock::time_poin
   const std::optional<Lsn> served = Served(waiter.mapping, waiter.position);
   const auto hold_up = FindHoldUpLocked(waiter.mapping);
   const bool free = hold_up == hold_ups_.end();
-  const bool looked = !LacksLookLocked(waiter, now);
+  const bool watched = UnwatchedLocked(waiter, now).empty();
+  if (!watched) watch_wanted_.notify_one();
+  const bool looked = watched && !LacksLookLocked(waiter, now);
   const bool kept = !history_holds_ || history_holds_();
   if (reached && free && looked && kept) return WaitAnswer(200, served, "");
   const std::string why =
@@ -271,6 +278,7 @@ std::optional<HttpAnswer> WaitRoom::JudgeLocked(Waiter& waiter, Clock::time_poin
   const bool last_word = looked || (!served && !waiter.exact) || now >= waiter.until;
   if (!free && hold_up->second.refuse && last_word) return WaitAnswer(409, served, why);
   if (now < waiter.until) return std::nullopt;
+  if (reached && free && kept && now < waiter.hope_until + kTimeForWatches) return std::nullopt;
   if (!served) {
     return WaitAnswer(504, served, "the stream of PostgreSQL is broken: look at the log");
   }

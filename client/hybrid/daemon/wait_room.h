@@ -10,6 +10,9 @@
 //   the HTTP page   Take, for each request
 //   the rounds      Await, for each barrier (wait_room_barriers.cc)
 //
+// An answer also needs a look that began after its request, or later watches of its mappings that
+// show no change since the last look (wait_room_watches.cc).
+//
 // Threads: any; late answers leave from a thread of its own. Ownership: the counters outlive it.
 #pragma once
 
@@ -24,6 +27,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <span>
 #include <stop_token>
 #include <string>
@@ -32,6 +36,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
+#include "client/hybrid/daemon/catalogue_watch.h"
 #include "client/hybrid/postgres/position.h"
 #include "client/hybrid/postgres/stream.h"
 #include "client/hybrid/projector/counters.h"
@@ -93,6 +98,13 @@ class WaitRoom {
 
   // The holds and refusals are those of a look at the catalogue that began at this time.
   void Looked(Clock::time_point begun);
+  // The latest look has found that the mapping depends on these rows of the catalogue.
+  void SetWatch(const std::string& mapping, CatalogueWatch watch);
+  CatalogueWatchPtr FindWatch(const std::string& mapping);  // Null: it has none.
+  // The mapping's watch has given this result, in a statement that was sent after `begun`.
+  void Watched(const std::string& mapping, std::string versions, Clock::time_point begun);
+  // Waits until requests wait for watches, and returns their mappings. Empty after a stop.
+  std::set<std::string> AwaitUnwatched(const std::stop_token& stop);
   // Waits until a request waits for another look. False: none did before `limit` or a stop.
   bool WantsLook(std::chrono::milliseconds limit, const std::stop_token& stop = {});
   // Whether a request with `catalogue=1` waits for its look.
@@ -133,7 +145,8 @@ class WaitRoom {
     std::vector<uint64_t> filled = {};  // The copies for which its keys were filled.
     // Not empty: only the changes of these hashes (partition/requests/read_hashes.h) matter.
     std::vector<uint64_t> reads = {};
-    bool reports = false;  // It does not wait for `reads` that are open.
+    bool reports = false;          // It does not wait for `reads` that are open.
+    Clock::time_point round = {};  // Its round began then, after all its reads.
   };
   // PostgreSQL had its log on disk up to `flushed`.
   void Await(std::vector<Barrier> barriers, Lsn flushed);
@@ -159,6 +172,12 @@ class WaitRoom {
     uint64_t copy = 0;
   };
   using HoldUps = std::map<std::string, HoldUp>;  // By mapping.
+  struct Watching {
+    CatalogueWatchPtr watch;
+    std::string versions;        // The last result.
+    Clock::time_point changed;   // Since then, both were the same.
+    Clock::time_point ran = {};  // Its latest statement was sent after this time.
+  };
   static constexpr Lsn kNobody = UINT64_MAX;
   struct Limit {
     Lsn served = kNobody;
@@ -182,7 +201,13 @@ class WaitRoom {
   Lsn AnswerBarriersLocked(Clock::time_point now);
   void HurryLocked(const Barrier& barrier);
   bool LacksLookLocked(const Waiter& waiter, Clock::time_point now) const;
-  bool LacksLookLocked(const Barrier& barrier) const { return looked_ < barrier.came - kLookAge; }
+  bool LacksLookLocked(const Barrier& barrier) const;
+  // Whether a watch has shown a change since the last look, and that look is not from after
+  // `asked`.
+  bool MayMissChangeLocked(std::span<const std::string> mappings, Clock::time_point asked) const;
+  std::span<const std::string> MappingsOfLocked(const Waiter& waiter) const;
+  // The mappings whose watches have to run for the request.
+  std::set<std::string> UnwatchedLocked(const Waiter& waiter, Clock::time_point now) const;
   void HoldUpLocked(const std::string& mapping, std::string why, bool refuse);
   // The reason why the mapping's requests wait. For "" any mapping's; a refusal comes first.
   HoldUps::const_iterator FindHoldUpLocked(const std::string& mapping) const;
@@ -209,10 +234,12 @@ class WaitRoom {
   Keys keys_;
   std::map<std::string, Lsn> hurried_;  // The last position of each mapping that `hurry_` got.
   HoldUps hold_ups_;
-  std::map<std::string, uint32_t> spaces_;  // By mapping, from Release.
+  std::map<std::string, uint32_t> spaces_;    // By mapping, from Release.
+  std::map<std::string, Watching> watching_;  // By mapping.
   std::vector<std::string> mappings_;
   Clock::time_point looked_{};
   std::condition_variable_any look_wanted_;
+  std::condition_variable_any watch_wanted_;
   std::condition_variable_any first_changed_;
   std::mutex limits_mutex_;  // Taken after mutex_.
   std::map<std::string, Limit> limits_;

@@ -22,6 +22,10 @@ WaitRoom::OpenStream WaitRoom::stream() {
   return open_ ? OpenStream{streams_, sender_} : OpenStream();
 }
 
+bool WaitRoom::LacksLookLocked(const Barrier& barrier) const {
+  return looked_ < barrier.came - kLookAge || MayMissChangeLocked(*barrier.mappings, barrier.round);
+}
+
 void WaitRoom::HurryLocked(const Barrier& barrier) {
   if (!hurry_ || !barrier.reads.empty()) return;
   for (const std::string& mapping : *barrier.mappings) {

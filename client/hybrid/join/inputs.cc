@@ -18,8 +18,6 @@ namespace fastpath::hybrid {
 namespace {
 
 constexpr int kSelectedOffset = 7;  // `selectedCols` adds it to each column's number.
-constexpr uint32_t kFirstUserOid = 16384;
-constexpr uint32_t kTextSearchId = 1;  // Stands for all configurations and dictionaries.
 constexpr uint32_t kRecordType = 2249;
 constexpr uint32_t kRecordArrayType = 2287;
 

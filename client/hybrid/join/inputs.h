@@ -16,6 +16,9 @@
 
 namespace fastpath::hybrid {
 
+inline constexpr uint32_t kFirstUserOid = 16384;
+inline constexpr uint32_t kTextSearchId = 1;  // Stands for all configurations and dictionaries.
+
 // A setting that may matter. It does if `expression` has another value under another setting.
 struct SettingProbe {
   std::string setting;  // In lower case.

@@ -39,7 +39,7 @@ SELECT c.oid, c.relnatts, (SELECT xmin FROM pg_type WHERE oid = c.reltype),
     FROM pg_partition_ancestors(c.oid) up(id) JOIN pg_class a ON a.oid = up.id
     WHERE a.oid <> c.oid AND (a.oid IN (SELECT prrelid FROM listed)
       OR a.relnamespace IN (SELECT pnnspid FROM schemas) OR (SELECT puballtables FROM p))) END,
-  c.reltoastrelid
+  c.reltoastrelid, c.relispartition
 FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace LEFT JOIN listed l ON l.prrelid = c.oid
 WHERE c.oid = ANY (ARRAY(SELECT prrelid FROM listed WHERE $listed$ UNION ALL
   SELECT c.oid FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE $tables$))
@@ -193,6 +193,7 @@ class CatalogueReader {
     if (!rows.null(row, 6)) entry.filter = NumbersAfter(rows.text(row, 6), ":varattno ");
     entry.ancestor = rows.text(row, 7);
     family.toast = IdAt(rows, row, 8);
+    family.is_partition = rows.truth(row, 9);
   }
 
   void TakeMember(const Rows& rows, int row) {

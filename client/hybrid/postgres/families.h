@@ -78,6 +78,7 @@ struct Family {
   uint32_t toast =
       0;  // Its table of large values. ALTER TYPE makes a new one; VACUUM FULL does not.
   Entry entry;
+  bool is_partition = false;  // The table itself is one.
 
   const Member& table() const { return members.front(); }
   bool partitioned() const { return table().kind == 'p'; }

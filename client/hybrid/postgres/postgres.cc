@@ -348,9 +348,18 @@ absl::Status Postgres::CopyIn(const std::string& sql, std::string_view data,
   return Execute(sql, trying, {}, data).status();
 }
 
+absl::StatusOr<std::vector<Rows>> Postgres::QueryEach(const std::string& sql,
+                                                      const std::string& trying) {
+  std::vector<Rows> selected;
+  const absl::StatusOr<Rows> last = Execute(sql, trying, {}, std::nullopt, &selected);
+  if (!last.ok()) return last.status();
+  return selected;
+}
+
 absl::StatusOr<Rows> Postgres::Execute(const std::string& sql, const std::string& trying,
                                        std::chrono::milliseconds limit,
-                                       std::optional<std::string_view> input) {
+                                       std::optional<std::string_view> input,
+                                       std::vector<Rows>* selected) {
   if (inherited() || PQsendQuery(raw(), sql.c_str()) == 0) return Broken(trying);
   const auto until = Clock::now() + (limit.count() == 0 ? statement_limit_ : limit);
   std::optional<absl::StatusOr<Rows>> answer;
@@ -373,6 +382,7 @@ absl::StatusOr<Rows> Postgres::Execute(const std::string& sql, const std::string
       if (!queued || PQputCopyEnd(raw(), nullptr) != 1) return Broken(trying);
     } else if (status == PGRES_TUPLES_OK || status == PGRES_COMMAND_OK) {
       answer = rows;
+      if (selected != nullptr && status == PGRES_TUPLES_OK) selected->push_back(rows);
     } else {
       answer = RefusedWithoutValues(*this, *result, trying);
     }

@@ -89,6 +89,9 @@ class Postgres {
   absl::StatusOr<Rows> Query(const std::string& sql, const std::string& trying,
                              std::chrono::milliseconds limit = {});
 
+  // As Query, for several statements in one round trip. Returns the result of each that selects.
+  absl::StatusOr<std::vector<Rows>> QueryEach(const std::string& sql, const std::string& trying);
+
   // As Query. The last statement is a COPY FROM STDIN, which reads `data`.
   absl::Status CopyIn(const std::string& sql, std::string_view data, const std::string& trying);
 
@@ -134,7 +137,8 @@ class Postgres {
   absl::StatusOr<pg_result*> NextResult(const std::string& trying, Clock::time_point until);
   absl::StatusOr<Rows> Execute(const std::string& sql, const std::string& trying,
                                std::chrono::milliseconds limit,
-                               std::optional<std::string_view> input);
+                               std::optional<std::string_view> input,
+                               std::vector<Rows>* selected = nullptr);
   void Cancel();
 
   std::unique_ptr<pg_conn, Finish> connection_;

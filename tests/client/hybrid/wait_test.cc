@@ -249,6 +249,24 @@ TEST_F(WaitRoomTest, AnAnswerNeedsARecentLookAtTheCatalogue) {
   EXPECT_THAT(Answer(exact), StartsWith("200 "));
 }
 
+TEST_F(WaitRoomTest, AnOlderLookCountsOnlyIfALaterWatchShowsNoChange) {
+  using Clock = WaitRoom::Clock;
+  room_ = std::make_unique<WaitRoom>(counters_, Names{"orders"});
+  room_->Open();
+  room_->Reach(0x300);
+  room_->SetWatch("orders", {});
+  room_->Watched("orders", "1", Clock::now());
+  for (const std::string versions : {"1", "2"}) {
+    room_->Looked(Clock::now());
+    const Asked asked = Ask(std::string(kLong) + "0/200");
+    EXPECT_EQ(room_->AwaitUnwatched({}), std::set<std::string>{"orders"});
+    room_->Watched("orders", versions, Clock::now());
+    EXPECT_EQ(room_->WantsLook({}), versions == "2");
+    versions == "2" ? room_->Looked(Clock::now()) : room_->Recheck();
+    EXPECT_THAT(Answer(asked), StartsWith("200 "));
+  }
+}
+
 TEST_F(WaitRoomTest, ADaemonThatStandsBySendsAway) {
   const Asked waits = Ask(std::string(kLong) + "0/200");
   counters_.active = false;
