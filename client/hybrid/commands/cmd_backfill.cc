@@ -13,6 +13,7 @@
 #include "client/client.h"
 #include "client/hybrid/commands/commands.h"
 #include "client/hybrid/commands/sql_commands.h"
+#include "client/hybrid/projector/targets.h"
 #include "client/hybrid/setup/admission.h"
 #include "client/hybrid/state/adoptions.h"
 #include "client/hybrid/state/mode.h"
@@ -24,6 +25,8 @@ namespace fastpath::hybrid {
 namespace {
 
 constexpr std::chrono::milliseconds kProgressEvery{500};
+// By then the daemon has judged a stopped mapping again.
+constexpr std::chrono::seconds kAdoptionAwaitsDaemon{20};
 
 struct BackfillCommand {
   std::string config;
@@ -79,6 +82,45 @@ absl::Status WatchBackfill(Records& records, const std::string& name, const std:
   }
 }
 
+// In a table that was made again, the daemon replaces the requested copy by its own. Any copy's
+// sweep adopts, and then removes the note.
+absl::Status WatchAdoption(Records& records, const std::string& name) {
+  BackfillProgress progress;
+  uint64_t shown = 0;
+  for (auto ran = std::chrono::steady_clock::now();; SleepFor(kProgressEvery)) {
+    const absl::StatusOr<Adoption> note = ReadAdoption(records, name);
+    if (!note.ok()) return note.status();
+    const absl::StatusOr<std::optional<MappingRecord>> saved = records.ReadMapping(name);
+    if (!saved.ok()) return saved.status();
+    if (!*saved) return absl::FailedPreconditionError("the pair has forgotten the mapping");
+    const MappingRecord& record = **saved;
+    if (record.state == MappingRecord::State::kLive && !note->asked) return absl::OkStatus();
+    const auto now = std::chrono::steady_clock::now();
+    if (record.state != MappingRecord::State::kStopped) ran = now;
+    if (now - ran > kAdoptionAwaitsDaemon)
+      return absl::FailedPreconditionError("the mapping is stopped: " + record.reason);
+    if (std::exchange(shown, record.rows) != record.rows) progress.Show(record);
+  }
+}
+
+// Returns whether the mapping has no record yet. Then its first copy adopts the items.
+absl::StatusOr<bool> AdoptAtFirstCopy(client::Client& client, const PairConfig& config,
+                                      const std::string& name) {
+  // A first copy into an empty table has no sweep, so the note would stay for a later one.
+  const absl::StatusOr<bool> filled =
+      HasItems(client, std::ranges::find(config.mappings, name, &Mapping::name)->into);
+  if (!filled.value_or(false)) return filled;
+  Records records(client, config.postgres.slot);
+  absl::Status status = records.Open();
+  if (!status.ok()) return status;
+  const absl::StatusOr<std::optional<MappingRecord>> record = records.ReadMapping(name);
+  if (!record.ok()) return record.status();
+  if (*record) return false;
+  if (status = NoteAdoption(records, name, {.asked = true}); !status.ok()) return status;
+  std::fputs("the mapping adopts the items when `fastpath-pair run` first copies it\n", stderr);
+  return true;
+}
+
 // The daemon that follows the pair copies; this asks it to, and shows how far it is.
 absl::Status Request(client::Client& client, const PairConfig& config,
                      const BackfillCommand& command) {
@@ -113,8 +155,9 @@ absl::Status Request(client::Client& client, const PairConfig& config,
     std::fputs("no `fastpath-pair run` follows the pair now: rows are copied once it does\n",
                stderr);
   }
-  return command.no_wait ? absl::OkStatus()
-                         : WatchBackfill(records, command.mapping, (*record)->run);
+  if (command.no_wait) return absl::OkStatus();
+  return command.adopt ? WatchAdoption(records, command.mapping)
+                       : WatchBackfill(records, command.mapping, (*record)->run);
 }
 
 // Every row with its item, and every item with its row.
@@ -148,7 +191,13 @@ Exit RunBackfill(const BackfillCommand& command) {
   if (!client.ok()) return Refused(client.status());
   // A copy may be asked for while PostgreSQL is down.
   absl::Status status = CheckMayApply(*client, *config, command.config);
-  if (!absl::IsFailedPrecondition(status)) status = Request(*client, *config, command);
+  if (absl::IsFailedPrecondition(status)) return Refused(status);
+  if (command.adopt && command.remove.empty()) {
+    const absl::StatusOr<bool> later = AdoptAtFirstCopy(*client, *config, command.mapping);
+    if (!later.ok()) return Refused(later.status());
+    if (*later) return kOk;
+  }
+  status = Request(*client, *config, command);
   if (!status.ok()) return Refused(status);
   return command.no_wait ? kOk : Verify(*client, *config, command.mapping);
 }

@@ -106,7 +106,7 @@ bool MappingState::BeginPreparing(bool table_has_fences) {
   target_.reset();
   unready_.clear();
   awaits_restore_ = suspended_ = false;
-  clearance_.restored = clearance_.unadopted = false;
+  clearance_.restored = false;
   withheld_.clear();
   // A stopped mapping that has written items keeps its attributes protected.
   const bool has_items = !record_.fingerprint.shape.empty();

@@ -65,14 +65,6 @@ absl::Status Mappings::NoteRestored(const std::string& table,
     if (entry.mapping().into != table) continue;
     restored |= entry.clearance().restored;
     if (!entry.fits() || !entry.ready()) continue;
-    if (entry.clearance().unadopted) {
-      TellOfTable(
-          counters_.notices, entry.mapping(),
-          absl::StrCat("was restored, and may have items of deleted rows. Programs may have "
-                       "written such items too, so they stay. `fastpath-pair backfill ",
-                       entry.name(),
-                       " --adopt` removes the mapped attributes from all items without a row"));
-    }
     if (there != known.end()) {
       if (absl::Status noted = NoteRetired(entry, *there); !noted.ok()) return noted;
     } else if (HasSameRules({*entry.proof()->rules, entry.proof()->source.rows.relation},
@@ -83,11 +75,10 @@ absl::Status Mappings::NoteRestored(const std::string& table,
     }
   }
   if (!restored || there->fence_space() != 0) return absl::OkStatus();
+  // A mapping that cannot be bound now has had no search. It will find its items without fences,
+  // and stop.
   for (const MappingState& entry : entries_) {
-    if (entry.mapping().into != table) continue;
-    // A mapping that cannot be bound now has had no search, and would find the table with fences.
-    const bool unbound = !entry.record().fingerprint.shape.empty() && !entry.bound();
-    if (!entry.clearance().restored && !unbound) continue;
+    if (entry.mapping().into != table || !entry.clearance().restored) continue;
     absl::Status noted = NoteAdoption(records_, entry.name(), {.restored = true});
     if (!noted.ok()) return noted;
   }

@@ -220,8 +220,7 @@ class Sweeping {
   }
 
   bool LooksLikeRow(const client::Item& item) const {
-    return keys_.ReadOfRow(item) && (rules_.exists.empty() ? HasPartOfRow(rules_, owned_, item)
-                                                           : ClaimsRow(rules_, owned_, item));
+    return keys_.ReadOfRow(item) && IsAdoptable(rules_, owned_, item);
   }
 
   Records& records_;

@@ -100,6 +100,11 @@ bool ClaimsRow(const Mapping& mapping, const std::vector<std::string>& owned, co
   });
 }
 
+bool IsAdoptable(const Mapping& mapping, const std::vector<std::string>& owned, const Item& item) {
+  return mapping.exists.empty() ? HasPartOfRow(mapping, owned, item)
+                                : ClaimsRow(mapping, owned, item);
+}
+
 bool HasSeededDraft(const Mapping& mapping, const Item& item) {
   return mapping.Seeds() && std::ranges::any_of(mapping.write_behind, [&](const auto& rule) {
            return item.Find(rule.attribute) != nullptr;

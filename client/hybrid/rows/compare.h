@@ -51,6 +51,9 @@ bool HasPartOfRow(const Mapping& mapping, const std::vector<std::string>& owned,
 // mark of `exists`.
 bool ClaimsRow(const Mapping& mapping, const std::vector<std::string>& owned,
                const client::Item& item);
+// Whether an adoption takes the item for a row's, if its key fits (state/adoptions.h).
+bool IsAdoptable(const Mapping& mapping, const std::vector<std::string>& owned,
+                 const client::Item& item);
 // Whether the item has a draft that would go with its row.
 bool HasSeededDraft(const Mapping& mapping, const client::Item& item);
 

@@ -33,7 +33,8 @@ Hazard RefusalOf(const Contest& contest) {
         claimed, [&](const std::string& name) { return contest.anywhere.attributes.count(name); });
   };
   const std::string imported =
-      contest.has_record() && contest.claimant->claims.new_table
+      (contest.has_record() && contest.claimant->claims.new_table) ||
+              contest.remade != Contest::Remade::kNo
           ? absl::StrCat(". If they are all imported rows, run `fastpath-pair backfill ",
                          mapping.name,
                          " --adopt` instead, which also removes those that have no row now")
@@ -65,6 +66,29 @@ Hazard RefusalOf(const Contest& contest) {
                    mapping.name, "`", imported)};
 }
 
+Hazard RefusalToAdopt(const Contest& contest) {
+  const Mapping& mapping = contest.mapping();
+  Names kinds;
+  const auto add = [&](const Contest::Harm& harm, const char* kind) {
+    if (harm.items > 0) kinds.push_back(absl::StrCat(harm.items, kind, harm.example));
+  };
+  add(contest.rowless, " without a row, for example ");
+  add(contest.differing, " with values that the row lacks, for example ");
+  const uint64_t items = contest.rowless.items + contest.differing.items;
+  return {
+      cause::kTarget,
+      absl::StrCat("mapping ", mapping.name, " cannot tell old rows from items of programs: ",
+                   "the table ", mapping.into, " of Fastpath was made again, and has ",
+                   items >= kCountedItemsLimit ? "at least " : "", items,
+                   items == 1 ? " such item: " : " such items: ", absl::StrJoin(kinds, ", and ")),
+      "",
+      absl::StrCat("if they are all old rows, run `fastpath-pair backfill ", mapping.name,
+                   " --adopt`, which removes those without a row. To keep those, run ",
+                   "`fastpath-pair allow-overwrite ", mapping.name,
+                   "`. In both cases rows overwrite their own items. To change no item, name ",
+                   "another table in `into`")};
+}
+
 }  // namespace
 
 void Contest::Spread::Add(const client::Value* value) {
@@ -74,6 +98,7 @@ void Contest::Spread::Add(const client::Value* value) {
 }
 
 bool Contest::Ended() const {
+  if (remade != Remade::kNo) return rowless.items + differing.items >= kCountedItemsLimit;
   const bool claims = takes_bare_keys() || !open.writes.empty() || !open.seeds.empty() ||
                       !open.protects.empty() || !open.expires.empty() || !open.drafts.empty();
   return !claims || std::max(anywhere.items, written.items) >= kCountedItemsLimit;
@@ -122,6 +147,7 @@ void Contest::KeepAll(const Names& names) {
 // values, and is NULL where they have one, or has one where they have none. Or it has its default
 // in all rows, while the items differ.
 Clearance Contest::Conclude() {
+  if (remade == Remade::kImported && has_own_items) KeepAll(known);
   for (const auto& [name, fit] : fits) {
     if (fit.values.items == 0 || fit.equal > 0) continue;
     const bool has_default = fit.of_items.varies && !fit.of_rows.varies;
@@ -131,7 +157,10 @@ Clearance Contest::Conclude() {
     written.items = fit.values.items;
     written.example = fit.values.example;
   }
-  return written.items + anywhere.items == 0 ? clearance : Clearance{RefusalOf(*this)};
+  if (written.items + anywhere.items > 0) return {RefusalOf(*this)};
+  if (rowless.items + differing.items > 0) return {RefusalToAdopt(*this)};
+  clearance.restored = has_own_items;
+  return clearance;
 }
 
 }  // namespace fastpath::hybrid

@@ -40,12 +40,11 @@ struct Contest {
     Spread of_items;
     Spread of_rows;
   };
-  // The mapping keeps these things if a sample of items fits the rows.
-  enum class Sample : uint8_t {
-    kNone,
-    kProtected,  // The attributes that a forgotten mapping protects, if the values resemble.
-    kImport,     // All its attributes, and it adopts the items, if the values resemble.
-    kAdoption,   // It has its attributes already. It adopts the items if they have rows at all.
+  // How a table without fences came to have the mapping's items.
+  enum class Remade : uint8_t {
+    kNo,
+    kImported,  // Nothing proves that it is not an application's own table.
+    kRestored,  // It was the mapping's table.
   };
 
   explicit Contest(const Claimant& of) : claimant(&of), keys(of.binding), open(of.claims) {}
@@ -72,11 +71,18 @@ struct Contest {
   // Nothing lists those attributes, so `known` has all, and `fits` must show the new ones.
   bool guesses = false;
   std::map<std::string, Fit> fits;
-  Sample samples = Sample::kNone;
-  Names sampled;  // The attributes that the sample decides.
+  // The attributes that a forgotten mapping protects. This one keeps them if a sample of the items
+  // resembles their rows. Empty: no sample is taken.
+  Names sampled;
   std::vector<std::pair<RowKey, client::Item>> sample;
   Harm written;   // Under the mapping's keys.
   Harm anywhere;  // By protection, expiry or write-behind.
+  // In a remade table, the mapping adopts its items only if that loses no value of a program.
+  Remade remade = Remade::kNo;
+  bool trusts_marks = false;  // Only the mapping has written its protected attributes and `exists`.
+  bool has_own_items = false;  // Some item is certainly the mapping's, or equals its row.
+  Harm rowless;
+  Harm differing;  // Only in an imported table.
   Clearance clearance;
 };
 

@@ -13,6 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/projector/prefixes.h"
 #include "client/hybrid/projector/targets.h"
+#include "client/hybrid/rows/compare.h"
 #include "client/hybrid/rows/items.h"
 #include "client/hybrid/setup/contest.h"
 #include "client/hybrid/state/adoptions.h"
@@ -26,8 +27,6 @@ namespace fastpath::hybrid {
 namespace {
 
 constexpr size_t kSampledItems = 100;
-// A small restored table is adopted even if most of its rows were deleted since.
-constexpr int kAdoptionSlack = 10;
 constexpr size_t kItemsProbedAtOnce = 500;
 constexpr size_t kFilteredNamesLimit = 40;
 constexpr std::chrono::seconds kSearchProgressEvery{5};
@@ -47,6 +46,21 @@ struct Contested {
   bool bare = false;
   bool own = false;  // It has the mapping's fence.
 };
+
+client::Key KeyOfSearched(const Mapping& mapping, const client::Item& item) {
+  client::Key key(mapping.into, *item.Find(mapping.key[0].attribute));
+  if (mapping.key.size() > 1) key.sort = *item.Find(mapping.key[1].attribute);
+  return key;
+}
+
+// Whether the row would overwrite or remove none of the item's values.
+bool AgreesWithRow(const Names& names, const client::Item& item, const FoundRow& row) {
+  return row.fits && std::ranges::all_of(names, [&](const std::string& name) {
+           const client::Value* const value = item.Find(name);
+           const client::Value* const column = row.item.values.Find(name);
+           return value == nullptr || (column != nullptr && *column == *value);
+         });
+}
 
 // An old item counts as its row's if at least half of its mapped values are still the row's.
 bool ResemblesRow(const Names& names, const client::Item& item, const client::Item& row) {
@@ -95,7 +109,7 @@ class ForeignSearch {
   }
 
  private:
-  using Sample = Contest::Sample;
+  using Remade = Contest::Remade;
 
   bool fenced() const { return table_.fence_space() != 0; }
 
@@ -121,7 +135,7 @@ class ForeignSearch {
       for (Names* names : {&contest.open.protects, &contest.open.expires, &contest.open.drafts})
         *names = NamesWithout(std::move(*names), source.consent->everywhere);
     }
-    if (contest.open.new_keys && !contest.sampled.empty()) contest.samples = Sample::kProtected;
+    if (!contest.open.new_keys) contest.sampled.clear();
   }
 
   // Finds the tables that have lost the mapping's fences.
@@ -137,21 +151,21 @@ class ForeignSearch {
     const bool mixed = MayHaveForeignItems(contest.mapping(), record);
     const bool tagged = model::HasLostFences(table_);
     if (tagged && contest.has_record()) {
-      contest.samples = mixed ? Sample::kNone : Sample::kAdoption;
-      contest.clearance.unadopted = mixed;
-      if (mixed) contest.KeepAll(contest.known);
+      contest.remade = Remade::kRestored;
+      contest.trusts_marks = !mixed;
+      contest.KeepAll(contest.known);
     } else if (tagged ? std::ranges::none_of(contests_, &Contest::has_record)
                       : HasSameRules(*contest.claimant->binding, record) && !mixed) {
-      contest.samples = Sample::kImport;
+      contest.remade = Remade::kImported;
     }
-    contest.sampled = contest.known;
+    if (contest.remade != Remade::kNo) contest.sampled.clear();
     return absl::OkStatus();
   }
 
   client::ScanOptions ScanOptions() const {
     std::set<std::string> names;
     for (const Contest& contest : contests_) {
-      if (contest.takes_bare_keys()) return {};
+      if (contest.takes_bare_keys() || contest.remade != Remade::kNo) return {};
       for (const Names* each : {&contest.open.writes, &contest.open.seeds, &contest.open.protects,
                                 &contest.open.expires, &contest.open.drafts})
         names.insert(each->begin(), each->end());
@@ -197,6 +211,7 @@ class ForeignSearch {
       std::vector<Contested> contested = ContestedOf(contest, items);
       absl::Status status = AskFences(contest, contested);
       if (status.ok()) status = AskRows(contest, contested);
+      if (status.ok() && contest.remade != Remade::kNo) status = TryAdoption(contest, items);
       if (!status.ok()) return status;
       for (const Contested& each : contested) Count(contest, each);
     }
@@ -246,8 +261,7 @@ class ForeignSearch {
     const Claims& open = contest.open;
     std::vector<Contested> all;
     for (const client::Item& item : items) {
-      Contested each{&item, client::Key(mapping.into, *item.Find(mapping.key[0].attribute))};
-      if (mapping.key.size() > 1) each.key.sort = *item.Find(mapping.key[1].attribute);
+      Contested each{&item, KeyOfSearched(mapping, item)};
       if (HasPrefixes(each.key, open.prefixes)) each.row = contest.keys.ReadOfRow(item);
       if (each.row && open.other_keys_only) continue;
       each.attributes = StrayDrafts(contest, item);
@@ -325,9 +339,7 @@ class ForeignSearch {
   // A seed replaces a draft only when its row is inserted. `shared_table` promises that the other
   // writers' keys never get a row. And rows show which of the guessed attributes are new.
   absl::Status AskRows(Contest& contest, std::vector<Contested>& contested) {
-    const auto weighs = [&](const Contested& each) {
-      return contest.guesses && (each.own || contest.samples == Sample::kImport);
-    };
+    const auto weighs = [&](const Contested& each) { return contest.guesses && each.own; };
     const bool shares = contest.mapping().shared_table && fenced();
     Names asked = contest.open.seeds;
     if (shares) asked.insert(asked.end(), contest.owned().begin(), contest.owned().end());
@@ -351,6 +363,40 @@ class ForeignSearch {
     return absl::OkStatus();
   }
 
+  // Counts the items that would lose a value in an adoption, and may be a program's.
+  absl::Status TryAdoption(Contest& contest, std::span<const client::Item> items) {
+    const Mapping& mapping = contest.mapping();
+    Names attributes = contest.owned();
+    attributes.insert(attributes.end(), contest.known.begin(), contest.known.end());
+    std::vector<const client::Item*> doubted;
+    std::vector<RowKey> keys;
+    for (const client::Item& item : items) {
+      std::optional<RowKey> key = contest.keys.ReadOfRow(item);
+      const bool adoptable = key && IsAdoptable(mapping, attributes, item);
+      if (adoptable && contest.trusts_marks && ClaimsRow(mapping, contest.known, item)) {
+        contest.has_own_items = true;
+      } else if (key && (adoptable || HasPartOfRow(mapping, attributes, item))) {
+        doubted.push_back(&item);
+        keys.push_back(*std::move(key));
+      }
+    }
+    const absl::StatusOr<FoundRows> rows = FindRows(contest, std::move(keys));
+    if (!rows.ok()) return rows.status();
+    for (const client::Item* const item : doubted) {
+      const client::Key key = KeyOfSearched(mapping, *item);
+      const auto row = rows->find(KeyBytes(key));
+      if (row == rows->end()) {
+        if (IsAdoptable(mapping, attributes, *item)) contest.Add(contest.rowless, key, {});
+      } else if (contest.remade == Remade::kRestored ||
+                 AgreesWithRow(contest.known, *item, row->second)) {
+        contest.has_own_items = true;
+      } else {
+        contest.Add(contest.differing, key, {});
+      }
+    }
+    return absl::OkStatus();
+  }
+
   void Count(Contest& contest, const Contested& contested) {
     const Claims& open = contest.open;
     Names written = NamesAmong(contested.attributes, open.writes);
@@ -359,7 +405,7 @@ class ForeignSearch {
       written.push_back(name);
     if (contested.row && (of_row || !written.empty()))
       contest.Add(contest.written, contested.key, written);
-    if (contested.row && of_row && contest.samples != Sample::kNone && sampled_++ < kSampledItems)
+    if (contested.row && of_row && !contest.sampled.empty() && sampled_++ < kSampledItems)
       contest.sample.emplace_back(*contested.row, *contested.item);
     Names wide = NamesAmong(contested.attributes, open.protects);
     for (const std::string& name : NamesAmong(contested.attributes, open.expires)) {
@@ -381,8 +427,7 @@ class ForeignSearch {
     for (const auto& [key, item] : contest.sample) {
       const auto row = rows->find(KeyBytes(key.item));
       const bool fits =
-          row != rows->end() && (contest.samples == Sample::kAdoption ||
-                                 ResemblesRow(contest.sampled, item, row->second.item.values));
+          row != rows->end() && ResemblesRow(contest.sampled, item, row->second.item.values);
       balance += fits ? 1 : -1;
     }
     return balance;
@@ -397,16 +442,9 @@ class ForeignSearch {
       balance += *part;
     }
     for (Contest& contest : contests_) {
-      const Sample samples = std::exchange(contest.samples, Sample::kNone);
-      if (samples == Sample::kAdoption) {
-        contest.KeepAll(contest.sampled);
-        contest.clearance.unadopted = balance < -kAdoptionSlack;
-        contest.clearance.restored = any && !contest.clearance.unadopted;
-      } else if (samples != Sample::kNone && any && balance >= 0) {
-        contest.clearance.restored = samples == Sample::kImport;
-        samples == Sample::kImport ? contest.KeepAll(contest.sampled)
-                                   : contest.Keep(contest.sampled);
-      }
+      const Names sampled = std::exchange(contest.sampled, {});
+      if (!sampled.empty() && any && balance >= 0) contest.Keep(sampled);
+      contest.sample.clear();
     }
     return absl::OkStatus();
   }

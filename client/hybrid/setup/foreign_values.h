@@ -8,10 +8,11 @@
 //   - it was renamed, which a record of the same shape shows;
 //   - it has a record, and the table was restored: some item has its fence, or a tag says that the
 //     fences are lost (partition/model/lost_fences.h);
-//   - a sample of the items resembles their rows. This counts only if the table has that tag, if
-//   the
-//     mapping has filled a table of this name before, or if a forgotten mapping protects the
-//     attributes.
+//   - a forgotten mapping protects the attributes, and a sample of the items resembles their rows.
+//
+// In a table that was made again without fences, the mapping adopts its items. The search refuses
+// that if an item without a row may be a program's. If the table was imported, or the mapping has
+// no record, each item must also agree with its row.
 //
 // One scan serves all mappings of the table. It changes no item.
 //
@@ -44,9 +45,8 @@ absl::StatusOr<Claimant> ReadClaimant(Records& records, BindingPtr binding);
 Consent ConsentFor(const Claimant& claimant);
 
 struct Clearance {
-  std::optional<Hazard> refusal;  // It has a count of the items, an example and the ways on.
-  bool restored = false;          // The mapping must adopt its items (state/adoptions.h).
-  bool unadopted = false;  // The table was restored too, but programs may have written its items.
+  std::optional<Hazard> refusal;        // It has a count of the items, an example and the ways on.
+  bool restored = false;                // The mapping must adopt its items (state/adoptions.h).
   std::optional<Consent> consent = {};  // Its note for this table.
 };
 

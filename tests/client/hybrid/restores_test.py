@@ -25,6 +25,21 @@ class Restores(seeded.Case):
         self.daemon.end()
         self.fastpath("table", "delete", "@")
 
+    def await_stop(self, words):
+        pair.eventually("the mapping stops", lambda: words in self.daemon.run("wait", "--timeout", "1").stderr)
+
+    def import_again(self, *changes):
+        """Makes the table again from its export, after these statements."""
+        file = self.world.folder / f"{self.name}.json"
+        file.unlink(missing_ok=True)
+        self.fastpath("export", "--quiet", "@", file)
+        self.daemon.end()
+        self.sql(";".join(changes))
+        self.fastpath("table", "delete", "@")
+        self.fastpath("table", "create", "@", "--partition-key", "id:N")
+        self.fastpath("import", "@", file)
+        self.daemon.start()
+
     def assert_rows_and(self, *others):
         self.assertEqual(self.world.fastpath.items(self.name), sorted(self.world.postgres.rows(self.name) + pair.normal(others)))
 
@@ -70,7 +85,7 @@ class Restores(seeded.Case):
             self.assert_rows_and(MINE)
 
     def test_backups_with_and_without_fences(self):
-        self.begin("saved", "", rows=5)
+        self.begin("saved", "protect = false\n", rows=5)
         folder, api = self.world.fastpath.data / "saved", drafts.sdk(self.world)
         for item in (MINE, LIKE_A_ROW):
             self.table.put_item(Item=item)
@@ -86,6 +101,8 @@ class Restores(seeded.Case):
         self.lose(2)  # The pair's state is lost too, as with a whole cluster.
         self.fastpath("table", "delete", "fastpath_pair")
         self.fastpath("backup", "restore", folder, "--plain")
+        self.assertIn("3 such items: 3 without a row", self.daemon.run("run").stderr)
+        self.daemon.do("backfill", self.name, "--adopt")
         self.start()
         self.assert_rows_and(MINE)
         self.table.put_item(Item=LIKE_A_ROW)  # Only one sweep adopts.
@@ -95,11 +112,13 @@ class Restores(seeded.Case):
         api.restore_table_from_backup(TargetTableName="beside", BackupArn=arn)
         self.daemon.end()
         self.edit_config('from = "', 'into = "beside"\nfrom = "')
-        self.start()
+        self.daemon.start()
+        self.await_stop("3 such items: 3 without a row")
+        self.daemon.do("backfill", self.name, "--adopt")
         self.assertEqual(self.world.fastpath.items("beside"), sorted(self.world.postgres.rows(self.name) + pair.normal([MINE])))
 
     def test_the_daemon_leaves_an_unfinished_restore_alone(self):
-        self.make("slow", "", rows=20)
+        self.make("slow", "protect = true\n", rows=20)
         self.sql("UPDATE @ SET note = repeat('x', 100000)")
         self.start()
         fastpath = self.world.fastpath
@@ -125,12 +144,43 @@ class Restores(seeded.Case):
         self.sql("ALTER TABLE @ ADD later int")
         self.fastpath("table", "create", "@", "--partition-key", "id:N")
         self.fastpath("import", "@", file)
-        self.start()
+        self.daemon.start()
+        self.await_stop("1 such item: 1 without a row, for example id=1")
+        self.daemon.do("backfill", self.name, "--adopt")
         self.assert_rows_and()
         self.fastpath("import", "@", file)
         self.assertIn("has 1 item with mapped attributes and no row", self.daemon.run("verify").stderr)
         self.daemon.do("backfill", self.name, "--adopt")
         self.assert_rows_and()
+
+    def test_an_import_erases_no_item_of_a_program(self):
+        self.begin("exported", "protect = false\n", rows=700)
+        self.table.put_item(Item=MINE | {"id": 999})
+        self.import_again()
+        self.wait()  # Nothing can be lost.
+        programs = [MINE | {"id": 999}, LIKE_A_ROW | {"id": 998}, {"id": 997}]
+        for item in programs:
+            self.table.put_item(Item=item)
+        self.import_again("UPDATE @ SET title = 'second' WHERE id = 1")
+        self.await_stop("3 such items: 2 without a row")
+        told = self.daemon.run("wait").stderr
+        for words in ("1 with values that the row lacks, for example id=1", "backfill exported --adopt", "allow-overwrite exported"):
+            self.assertIn(words, told)
+        self.daemon.do("allow-overwrite", self.name)
+        self.wait()
+        self.assert_rows_and(*programs)
+
+    def test_a_restore_erases_no_item_of_a_program(self):
+        for name, rules, item in (("open", "protect = false\n", LIKE_A_ROW), ("guarded", "protect = true\n", {"id": 97})):
+            self.begin(name, rules)
+            self.table.put_item(Item=item)
+            self.fastpath("backup", "create", self.world.fastpath.data / name, "--table", "@")
+            self.daemon.end()
+            self.fastpath("table", "delete", "@")
+            self.fastpath("backup", "restore", self.world.fastpath.data / name, "--plain")
+            self.daemon.start()
+            self.await_stop(f"1 such item: 1 without a row, for example id={item['id']}")
+            self.assert_rows_and(item)
 
     def test_only_an_operator_removes_protected_items_of_unknown_origin(self):
         self.make("unknown", PROTECTED)
