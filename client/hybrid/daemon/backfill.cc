@@ -242,8 +242,9 @@ absl::Status Backfill::Copy(Mappings::Job& job, bool& finished) {
   if (mapping.EndsDrafts() && job.record.doubts_drafts)
     session.cause.doubted = ReplaceableDrafts(mapping, job.record);
   absl::Status status = Open(job, session);
-  // A copy writes row by row. Ahead of the stream, it would show parts of transactions.
-  if (status.ok() && mapping.atomic)
+  // A copy writes row by row. Ahead of the stream, it would show parts of transactions, or a
+  // new row with the drafts of a deleted one.
+  if (status.ok() && (mapping.atomic || mapping.EndsDrafts()))
     status = AwaitStream(job.name(), session, session.position.commit);
   // Only an unfinished record says which drafts the skipped commits may replace.
   if (status.ok() && mapping.EndsDrafts())

@@ -96,7 +96,8 @@ struct Mapping {
   // Not from the file: the columns of `leave` that were dropped, with the numbers that they had.
   std::map<std::string, int> dropped = {};
   // Whether a deleted row's key can get another row. Only a repository reads it. If it is not set,
-  // Publish proves that a draft is its row's own, and reads do not.
+  // Publish proves that a draft is its row's own, and so do reads unless the database generates the
+  // keys.
   std::optional<bool> keys_reused = {};
 
   const std::string& ttl_attribute() const { return ttl ? ttl->attribute : expires; }
@@ -104,7 +105,6 @@ struct Mapping {
   bool Seeds() const { return seed_drafts && !write_behind.empty(); }
   bool EndsDrafts() const { return delete_ends_drafts && Seeds(); }
   bool GuardsPublish() const { return EndsDrafts() && keys_reused.value_or(true); }
-  bool GuardsReads() const { return EndsDrafts() && keys_reused.value_or(false); }
   bool WritesColumnBehind(std::string_view column) const;
 };
 

@@ -83,6 +83,9 @@ void Projector::Run(const WorkPtr& work, size_t index) {
   if (retries_.closed()) return;
   for (; index < work->changes.size(); ++index) {
     const Change& change = work->changes[index];
+    const bool replaces_row = change.cause.deletion != nullptr || change.cause.doubted != nullptr;
+    if (replaces_row && !change.row.gone && !change.cleared && seeds_ != nullptr)
+      return ClearDraftsFirst(work, index);
     if (asides_.Touch(change.row.source, change.names) && change.partial != nullptr) {
       return ReadFirst(work, index);
     }
@@ -90,6 +93,17 @@ void Projector::Run(const WorkPtr& work, size_t index) {
   }
   for (const size_t each : work->to_write) BeginWrite(*work, each);
   RunTogether(work);
+}
+
+// Otherwise readers would see the new row with the old one's drafts until it is seeded. A refusal
+// comes again with the seeds.
+void Projector::ClearDraftsFirst(const WorkPtr& work, size_t index) {
+  Change& change = work->changes[index];
+  change.cleared = true;
+  SeedCause cause = change.cause;
+  cause.before_row = true;
+  seeds_->Add({change.row.source, change.row.key, /*gone=*/false, std::move(cause),
+               [this, work, index](const absl::Status&) { Run(work, index); }, work->drop(index)});
 }
 
 // The end of one change runs the next, so a long queue must not end within one call.

@@ -53,6 +53,7 @@ struct Change {
   // such a name since its position.
   std::vector<std::pair<std::string, Position>> former = {};
   SeedCause cause = {};
+  bool cleared = false;  // The drafts of an earlier row have left the item.
 };
 // Merges `older` into `newer`. False: they cannot be merged, and nothing changed.
 bool Join(const Change& older, Change& newer);
@@ -161,6 +162,8 @@ class Projector {
   bool JoinLocked(const std::string& lane, Change& change, Done& done);
   // Prepares the changes from `index` on, and then writes all that are left.
   void Run(const WorkPtr& work, size_t index = 0);
+  // Removes the drafts that the item may have from an earlier row, and runs the change again.
+  void ClearDraftsFirst(const WorkPtr& work, size_t index);
   void ReadFirst(const WorkPtr& work, size_t index);
   void RunTogether(const WorkPtr& work);
   void RunOne(const WorkPtr& work, size_t index);

@@ -32,6 +32,8 @@ struct SeedCause {
   bool announced = false;           // The stream has shown the new row, so `doubted` is no guess.
   DeletionMark deletion = nullptr;  // With `delete_ends_drafts`: a row of this key was deleted.
   bool stale = false;               // The item had this change already, or a newer one.
+  // The item does not have the new row yet. Old drafts are only removed, and nothing is seeded.
+  bool before_row = false;
 };
 
 class Seeds {

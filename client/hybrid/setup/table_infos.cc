@@ -1,6 +1,8 @@
 #include "client/hybrid/setup/table_infos.h"
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "client/hybrid/postgres/generated_keys.h"
 #include "client/hybrid/postgres/hazards.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/setup/table_pattern.h"
@@ -10,32 +12,16 @@ namespace {
 
 // Selects a row for each column. The eighth value is its place in the key, from 1. A mapping's key
 // is that of the replica identity.
-//
-// The last value tells whether the column never repeats: it is an identity, or its whole default is
-// a sequence's next value or a new UUID. A sequence must not cycle. A column with a foreign key
-// gets its values from the other table, whatever its default is.
 constexpr char kColumnsQuery[] = R"(
 SELECT n.nspname, c.relname, a.attname, a.atttypid, a.atttypmod, NOT a.attnotnull,
   a.attgenerated <> '', array_position(key.columns, a.attnum),
-  (fill.text ~ '^\(?(\w+\.)?(gen_random_uuid|uuidv[47]|uuid_generate_v(1|1mc|4|7))\(\)(\)::text)?$'
-    OR EXISTS (SELECT FROM pg_depend d JOIN pg_sequence s ON s.seqrelid = d.objid
-      WHERE (d.classid, d.refclassid) = ('pg_class'::regclass, 'pg_class'::regclass)
-        AND (d.refobjid, d.refobjsubid, d.deptype) = (c.oid, a.attnum, 'i') AND NOT s.seqcycle)
-    OR fill.text ~ '^nextval\(''[^'']+''::regclass\)$'
-    AND EXISTS (SELECT FROM pg_depend d JOIN pg_sequence s ON s.seqrelid = d.refobjid
-      WHERE (d.classid, d.refclassid) = ('pg_attrdef'::regclass, 'pg_class'::regclass)
-        AND d.objid = fill.oid AND NOT s.seqcycle))
-  AND NOT EXISTS (SELECT FROM pg_constraint
-    WHERE conrelid = c.oid AND contype = 'f' AND a.attnum = ANY (conkey))
+  $never_repeats$
 FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
   LEFT JOIN LATERAL (
     SELECT (indkey::int2[])[0:indnkeyatts - 1] AS columns FROM pg_index
     WHERE indrelid = c.oid AND (indisprimary OR indisreplident)
     ORDER BY indisreplident DESC LIMIT 1) key ON true
   JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped
-  LEFT JOIN LATERAL (
-    SELECT oid, CASE WHEN a.attgenerated = '' THEN pg_get_expr(adbin, 0) END AS text
-    FROM pg_attrdef WHERE (adrelid, adnum) = (c.oid, a.attnum)) fill ON true
 WHERE )";
 
 void AddColumn(const Rows& rows, int row, TableInfo& table) {
@@ -71,7 +57,8 @@ absl::StatusOr<std::vector<TableInfo>> ReadTableInfos(Postgres& postgres,
   const absl::StatusOr<Catalogue> catalogue = ReadCatalogue(postgres, {.tables = chosen});
   if (!catalogue.ok()) return catalogue.status();
   const absl::StatusOr<Rows> rows = postgres.Query(
-      absl::StrCat(kColumnsQuery, chosen, " ORDER BY n.nspname, c.relname, a.attnum"),
+      absl::StrCat(absl::StrReplaceAll(kColumnsQuery, {{"$never_repeats$", kNeverRepeatsSql}}),
+                   chosen, " ORDER BY n.nspname, c.relname, a.attnum"),
       "read the tables' definitions");
   if (!rows.ok()) return rows.status();
   std::vector<TableInfo> tables;

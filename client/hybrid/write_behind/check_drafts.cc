@@ -68,13 +68,6 @@ absl::Status CheckDrafts(Postgres& postgres, const std::vector<Mapping>& mapping
   const std::string role(facts->text(0, 0));
   for (const Mapping& mapping : mappings) {
     if (mapping.write_behind.empty()) continue;
-    if (mapping.delete_ends_drafts && !mapping.keys_reused) {
-      found.notes.push_back(absl::StrCat(
-          "mapping ", mapping.name,
-          " does not say whether a deleted row's key is ever used again. If it is, add keys_reused "
-          "= true, or a repository can read a new row with the old one's draft. If not, add "
-          "keys_reused = false, and Publish never waits for the daemon"));
-    }
     if (absl::Status status = CheckDraftColumns(postgres, mapping, role, found); !status.ok())
       return status;
   }

@@ -284,8 +284,10 @@ class Seeding {
       const client::Value* const draft = item.drafts.Find(field->attribute);
       if (draft == nullptr ? column == nullptr : !seed.gone && field->Gives(*draft, column))
         continue;
+      if (item.request->cause.before_row && draft == nullptr) continue;
       seed.owned.push_back(field->attribute);
-      if (column != nullptr) seed.values.Set(field->attribute, *column);
+      if (column != nullptr && !item.request->cause.before_row)
+        seed.values.Set(field->attribute, *column);
     }
     seed.gone = item.request->gone && seed.values.empty();
     return seed;

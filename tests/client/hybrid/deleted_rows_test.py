@@ -82,9 +82,6 @@ class DeletedRows(seeded.Case):
 
     def test_keys_reused_changes_nothing_for_the_daemon(self):
         self.begin_late("choice", ENDS + "# choice\n")
-        noted = self.daemon.run("check")
-        self.assertEqual(noted.returncode, 0)
-        self.assertRegex(noted.stdout, "note .* keys_reused = true")
 
         def state():
             items = both_stores.dynamodb(self.world.fastpath).Table("fastpath_pair")
@@ -95,7 +92,6 @@ class DeletedRows(seeded.Case):
         for key, (old, new) in enumerate([("# choice", "keys_reused = true"), ("reused = true", "reused = false")], 1):
             self.daemon.end()
             self.edit_config(old, new)
-            self.assertNotIn("keys_reused", self.daemon.run("check").stdout)
             self.save(key)
             self.sql(f"DELETE FROM @ WHERE id = {key}; INSERT INTO @ VALUES ({key}, 'second', 0, 'new')")
             self.start()
@@ -142,6 +138,23 @@ class DeletedRows(seeded.Case):
         self.assertEqual(self.listed("--ended"), [(3, "secret"), (4, "for the next row")])
         self.assertEqual(self.notes_after_inserting(3, 4), ["new"] * 4)
         self.assertEqual(self.listed("--held"), [(2, "secret")])  # Row 2 was back, without a claim.
+
+    def test_no_state_of_an_item_has_a_new_row_and_an_old_draft(self):
+        self.begin_late("ordered")
+        self.world.fastpath.do("table", "update", self.name, "--stream", "new")
+        hidden = "ALTER PUBLICATION @ DROP TABLE @; DELETE FROM @"  # It leads to a blind repair.
+        for number, removal in enumerate(("TRUNCATE @", hidden)):
+            self.save(1)
+            self.daemon.do("owed", "--write")
+            self.wait()
+            self.daemon.end()
+            self.sql(f"{removal}; INSERT INTO @ VALUES (1, 'row {number}', 0, 'new')")
+            self.start()
+            self.assertEqual(self.item(1)["note"], "new")
+            states = self.world.fastpath.run("stream", "tail", self.name, "--from-start", "--no-follow").stdout.splitlines()
+            of_row = [state for state in states if f"row {number}" in state]
+            self.assertTrue(of_row)
+            self.assertEqual([state for state in of_row if "secret" in state], [])
 
     def test_a_crash_repeats_a_deletion_with_its_first_cut(self):
         self.begin_late("crashed", rows=4)

@@ -23,6 +23,7 @@ struct EntityType {
   // Both are set before the first request, unless the mode is kFastpathOnly.
   std::optional<EntityTable> table;
   BindingPtr binding;
+  bool guards_reads = false;  // A read proves that drafts are their row's own (passed_row.h).
   ModeWatch* modes = nullptr;
   std::atomic<Mode> mode{Mode::kFastpathReads};
   std::atomic<EntityType*> shape{this};  // The type whose items serve reads.

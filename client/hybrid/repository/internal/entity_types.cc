@@ -3,6 +3,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/mapping/suggest.h"
+#include "client/hybrid/postgres/generated_keys.h"
 #include "client/hybrid/rows/choices.h"
 #include "client/hybrid/rows/key.h"
 #include "client/hybrid/state/records.h"
@@ -28,6 +29,16 @@ Done CheckPrepared(const EntityType& type, const api::Table& table) {
   return Error{ErrorClass::kUnavailable,
                absl::StrCat("the table ", table.name(), " is not set up for mapping ", mapping.name,
                             ": start `fastpath-pair run` with the same file first")};
+}
+
+// Unless the file tells, a key can come back if a program supplies any of its columns.
+absl::StatusOr<bool> KeysComeBack(Postgres& postgres, const EntityTable& table) {
+  if (const std::optional<bool> told = table.mapping().keys_reused) return *told;
+  const auto generated = ReadNeverRepeating(postgres, table.relation().id);
+  if (!generated.ok()) return generated.status();
+  return !absl::c_all_of(table.key_columns(), [&](size_t column) {
+    return generated->contains(table.relation().columns[column].name);
+  });
 }
 
 // The daemon's status item has it (projector/bulletin.h). Without new commits the last one stays.
@@ -70,6 +81,10 @@ Done EntityTypes::Bind(EntityType& type, Mode mode, std::optional<Postgres>& pos
     absl::StatusOr<EntityTable> table =
         EntityTable::Read(*postgres, stores_.fastpath, type.mapping);
     if (!table.ok()) return ErrorOf(table.status());
+    const absl::StatusOr<bool> guarded =
+        type.mapping.EndsDrafts() ? KeysComeBack(*postgres, *table) : false;
+    if (!guarded.ok()) return ErrorOf(guarded.status());
+    type.guards_reads = *guarded;
     type.table.emplace(*std::move(table));
     type.binding = std::make_shared<Binding>(type.table->binding());
   }

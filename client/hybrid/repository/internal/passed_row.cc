@@ -103,9 +103,9 @@ Done ProveByStream(const Request& request, Transaction* pin, uint32_t origin) {
                             WhyPairIsBehind(request, pin), of_log)};
 }
 
-// Without `keys_reused = true`, a gap counts as no DELETE.
+// If keys are not expected to come back, a gap counts as no DELETE.
 Expected<std::string> GapBeforeRow(const Request& request, Transaction* pin, uint32_t origin) {
-  if (!request.type.mapping.GuardsReads()) return std::string();
+  if (!request.type.guards_reads) return std::string();
   return FindGap(request, pin, origin);
 }
 
@@ -139,7 +139,7 @@ Expected<RowProof> ProveRow(const Request& request, const RowSql& sql, Transacti
   if (row.size() == 0) return RowProof{"0", true};  // No row has this xmin.
   RowProof proof{std::string(row.text(0, 0)), true, NumberOf<uint32_t>(row.text(0, 1))};
   const bool before_slot = row.truth(0, 2);
-  if (proof.origin == 0 || (before_slot && !request.type.mapping.GuardsReads())) return proof;
+  if (proof.origin == 0 || (before_slot && !request.type.guards_reads)) return proof;
   const Expected<PairState> pair = ReadPairState(request);
   proof.passed = pair.ok() && Precedes(proof.origin, pair->known_before);
   if (proof.passed || !before_slot) return proof;

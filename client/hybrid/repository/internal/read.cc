@@ -128,7 +128,7 @@ class Load {
 
   // A draft that equals its column gives the same answer, whichever row it was saved for.
   bool InDoubt(const std::optional<StoredRow>& row) const {
-    if (!row || !type_.mapping.GuardsReads()) return false;
+    if (!row || !type_.guards_reads) return false;
     return std::ranges::any_of(type_.table->fields(), [&](const EntityTable::Field& field) {
       const client::Value* const draft = field.draft ? values_.Find(field.attribute) : nullptr;
       return draft != nullptr && !field.Gives(*draft, row->drafts.Find(field.attribute));

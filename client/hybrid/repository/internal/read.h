@@ -1,5 +1,5 @@
-// Reads one entity: from the cache, else from its item, else from its owed row and its row. With
-// `keys_reused = true`, a row gets drafts only if they are known to be its own (passed_row.h).
+// Reads one entity: from the cache, else from its item, else from its owed row and its row. If
+// keys can come back, a row gets drafts only if they are known to be its own (passed_row.h).
 //
 // Threads: any; calls block.
 #pragma once

@@ -101,7 +101,7 @@ TEST_F(ReusedKeys, OnlyFalsePublishesWithoutAProof) {
   const EndedPair ended;
   admin_.Sql("UPDATE owned SET title = 'by SQL' WHERE id = 2");
   Must(unset->Save(key, DraftOf("late"), kAnyVersion));
-  EXPECT_EQ(TitleAndDraft(unset, key), "by SQL late");
+  EXPECT_EQ(TitleAndDraft(never, key), "by SQL late");
   for (const auto& [app, words] : {std::pair(&unset, "no daemon"), std::pair(&columns, "xmin")}) {
     ExpectDoubt(words, [&, process = app](std::chrono::milliseconds deadline) {
       return (*process)->Publish(key, {}, kAnyVersion, {.deadline = deadline});
@@ -109,6 +109,36 @@ TEST_F(ReusedKeys, OnlyFalsePublishesWithoutAProof) {
   }
   Must(never->Publish(key, {}, kAnyVersion));
   EXPECT_EQ(admin_.Sql("SELECT draft FROM owned WHERE id = 2"), "late");
+}
+
+TEST_F(ReusedKeys, WithoutTheSettingReadsNeedAProofUnlessKeysAreGenerated) {
+  const Key supplied = WrittenBehind(13);
+  Process app("owned", OrdinaryRole());
+  RepositoryOptions role = OrdinaryRole();
+  admin_.Sql("GRANT ALL ON numbered TO PUBLIC");
+  Process numbered("numbered", role);
+  const Key generated = numbered.Insert("numbered", 1);
+  const EndedPair ended;
+  Replace(13);
+  ExpectDoubtfulGet(app, supplied, "no daemon");
+  admin_.Sql("UPDATE numbered SET title = 'by SQL'");
+  Must(numbered->Save(generated, DraftOf("late"), kAnyVersion));
+  EXPECT_EQ(TitleAndDraft(numbered, generated), "by SQL late");
+  ExpectDoubt("no daemon", [&](std::chrono::milliseconds deadline) {
+    return numbered->Publish(generated, {}, kAnyVersion, {.deadline = deadline});
+  });
+}
+
+TEST_F(ReusedKeys, OnlyTheProgramsOwnStrongReadsNeedTheDaemon) {
+  const Key key = WrittenBehind(14);
+  client::Client& fastpath = admin_->fastpath();
+  const EndedPair ended;
+  EXPECT_EQ(TitleAndDraft(admin_, key), "first early");
+  EXPECT_EQ(Must(admin_->Query("owned", 14)).page->entities.size(), 1u);
+  EXPECT_FALSE(admin_->Query("owned", 14, client::QueryOptions().Fresh()).ok());
+  EXPECT_EQ(fastpath.Get(key).Wait().code(), api::NOT_FRESH);
+  EXPECT_TRUE(fastpath.Get(key, client::GetOptions().NoFresh()).Wait().ok());
+  EXPECT_EQ(fastpath.Get(key, client::GetOptions().NoFresh().Fresh()).Wait().code(), api::INVALID);
 }
 
 TEST_F(ReusedKeys, TheErrorTellsALateDaemonFromAMissingOne) {
@@ -141,7 +171,6 @@ TEST_F(ReusedKeys, NoReadGivesANewRowTheDraftOfADeletedOne) {
     Must(app->fastpath().Update(removed, client::Update().Remove("draft")));
     for (const int id : {5, 6, 7}) Replace(id);
     admin_.Sql("UPDATE owned SET title = 'by SQL' WHERE id = 8");
-    EXPECT_EQ(TitleAndDraft(admin_, key), "new early") << "without the setting nothing is proved";
     EXPECT_EQ(TitleAndDraft(with_log, updated), "by SQL late");
     ExpectDoubtfulGet(with_log, key, "the log shows a DELETE");
     for (const Key& each : {key, pending, removed}) ExpectDoubtfulGet(app, each, "no daemon");
