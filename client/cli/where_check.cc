@@ -188,7 +188,7 @@ Condition WhereCheck::FilterForDoubts(const model::KeySchema& keys) const {
 // A few items may all lack an attribute that is usual in their table. The key may not allow a scan.
 void WhereCheck::LearnFromTable(Context& context, const std::string& table) {
   const Result<Page> page =
-      context.client().Scan(table, ScanOptions().Limit(kOtherExaminedItems)).Wait();
+      context.client().Scan(table, ScanOptions().NoFresh().Limit(kOtherExaminedItems)).Wait();
   if (!page.ok()) return;
   for (const Item& item : page->items) Learn(item);
 }
@@ -219,7 +219,7 @@ Exit WhereCheck::Examine(Context& context, const api::Table& table, const model:
 // A condition that fails does no harm. A key that may only write cannot examine anything.
 Exit WhereCheck::ExamineItem(Context& context, const Key& key) {
   if (tested_.empty()) return kOk;
-  const Result<GetAnswer> got = context.client().Get(key).Wait();
+  const Result<GetAnswer> got = context.client().Get(key, GetOptions().NoFresh()).Wait();
   if (!got.ok() || !expression::Holds(where_, got->item.value_or(Item()))) return kOk;
   if (got->item) See(*got->item);
   if (InDoubt()) LearnFromTable(context, key.table);
