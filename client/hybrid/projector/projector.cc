@@ -46,6 +46,12 @@ void FillIn(Change& change, const client::Projection& read) {
   change.row.left_out.clear();
 }
 
+bool MayMeetOldDrafts(const Change& change) {
+  const SeedCause& cause = change.cause;
+  return !change.row.gone && !change.cleared &&
+         (cause.inserted || cause.deletion != nullptr || cause.doubted != nullptr);
+}
+
 }  // namespace
 
 bool Join(const Change& older, Change& newer) {
@@ -83,8 +89,7 @@ void Projector::Run(const WorkPtr& work, size_t index) {
   if (retries_.closed()) return;
   for (; index < work->changes.size(); ++index) {
     const Change& change = work->changes[index];
-    const bool replaces_row = change.cause.deletion != nullptr || change.cause.doubted != nullptr;
-    if (replaces_row && !change.row.gone && !change.cleared && seeds_ != nullptr)
+    if (MayMeetOldDrafts(change) && seeds_ != nullptr && seeds_->Wants(change.row.source))
       return ClearDraftsFirst(work, index);
     if (asides_.Touch(change.row.source, change.names) && change.partial != nullptr) {
       return ReadFirst(work, index);
@@ -95,15 +100,21 @@ void Projector::Run(const WorkPtr& work, size_t index) {
   RunTogether(work);
 }
 
-// Otherwise readers would see the new row with the old one's drafts until it is seeded. A refusal
-// comes again with the seeds.
+// Otherwise readers would see the new row with the old one's drafts until it is seeded. Most new
+// rows have no item, and skip the seeder. Its refusal comes again with the seeds.
 void Projector::ClearDraftsFirst(const WorkPtr& work, size_t index) {
-  Change& change = work->changes[index];
-  change.cleared = true;
-  SeedCause cause = change.cause;
-  cause.before_row = true;
-  seeds_->Add({change.row.source, change.row.key, /*gone=*/false, std::move(cause),
-               [this, work, index](const absl::Status&) { Run(work, index); }, work->drop(index)});
+  work->changes[index].cleared = true;
+  client_.Get(work->changes[index].row.key, client::GetOptions().NoFresh())
+      .Then([this, work, index](const Result<client::GetAnswer>& got) {
+        if (retries_.closed()) return;
+        if (got.ok() && !got->item) return Run(work, index);
+        const Change& change = work->changes[index];
+        SeedCause cause = change.cause;
+        cause.before_row = true;
+        seeds_->Add({change.row.source, change.row.key, /*gone=*/false, std::move(cause),
+                     [this, work, index](const absl::Status&) { Run(work, index); },
+                     work->drop(index)});
+      });
 }
 
 // The end of one change runs the next, so a long queue must not end within one call.

@@ -143,10 +143,13 @@ class DeletedRows(seeded.Case):
         self.begin_late("ordered")
         self.world.fastpath.do("table", "update", self.name, "--stream", "new")
         hidden = "ALTER PUBLICATION @ DROP TABLE @; DELETE FROM @"  # It leads to a blind repair.
-        for number, removal in enumerate(("TRUNCATE @", hidden)):
-            self.save(1)
-            self.daemon.do("owed", "--write")
+        for number, (before_save, removal) in enumerate((("", "TRUNCATE @"), ("", hidden), ("DELETE FROM @", ""))):
+            self.sql(before_save)
             self.wait()
+            self.save(1)
+            if removal:
+                self.daemon.do("owed", "--write")
+                self.wait()
             self.daemon.end()
             self.sql(f"{removal}; INSERT INTO @ VALUES (1, 'row {number}', 0, 'new')")
             self.start()
