@@ -13,7 +13,7 @@
 #include "client/client.h"
 #include "client/hybrid/commands/commands.h"
 #include "client/hybrid/commands/sql_commands.h"
-#include "client/hybrid/projector/targets.h"
+#include "client/hybrid/rows/items.h"
 #include "client/hybrid/setup/admission.h"
 #include "client/hybrid/state/adoptions.h"
 #include "client/hybrid/state/mode.h"

@@ -14,7 +14,7 @@ using client::ProjectAnswer;
 using client::Result;
 
 absl::StatusOr<bool> HasItems(client::Client& client, const std::string& table) {
-  client::Pages pages(client, table, client::ScanOptions().Limit(1));
+  client::Pages pages(client, table, client::ScanOptions().NoFresh().Limit(1));
   while (!pages.done()) {
     const client::Result<client::Page> page = pages.Next().Wait();
     if (!page.ok()) return ToStatus(page.failure(), absl::StrCat("look into the table ", table));
