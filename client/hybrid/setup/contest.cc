@@ -22,7 +22,7 @@ std::string ShownNames(const std::set<std::string>& names) {
   return absl::StrJoin(shown, ", ");
 }
 
-Hazard RefusalOf(const Contest& contest) {
+Hazard RefusalOfClaims(const Contest& contest) {
   const Mapping& mapping = contest.mapping();
   const bool wide = contest.anywhere.items >= contest.written.items;
   const Contest::Harm& most = wide ? contest.anywhere : contest.written;
@@ -157,7 +157,7 @@ Clearance Contest::Conclude() {
     written.items = fit.values.items;
     written.example = fit.values.example;
   }
-  if (written.items + anywhere.items > 0) return {RefusalOf(*this)};
+  if (written.items + anywhere.items > 0) return {RefusalOfClaims(*this)};
   if (rowless.items + differing.items > 0) return {RefusalToAdopt(*this)};
   clearance.restored = has_own_items;
   return clearance;
