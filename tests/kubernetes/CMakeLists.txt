@@ -1,4 +1,6 @@
 # The rendered chart. The scenarios on real pods are no suite: `tests/run --kubernetes`.
 add_test(NAME kubernetes_chart COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/chart_test.py)
-set_tests_properties(kubernetes_chart PROPERTIES TIMEOUT 300 LABELS "slow;rocksdb" ENVIRONMENT "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>")
-fastpath_needs(kubernetes_chart PACKAGES helm yaml)
+add_test(NAME kubernetes_forgotten COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/forgotten_test.py)
+set_tests_properties(kubernetes_chart kubernetes_forgotten PROPERTIES TIMEOUT 300 LABELS "slow;rocksdb"
+                     ENVIRONMENT "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>")
+fastpath_needs(kubernetes_chart kubernetes_forgotten PACKAGES helm yaml)

@@ -77,6 +77,6 @@ securityContext:
 
 {{/* (list $ TEXT PATCH): the template of a pod that is no node. */}}
 {{- define "fastpath.otherPod" }}
-{{- $shared := pick ((first .).Values.podTemplate.spec | default dict) "imagePullSecrets" "nodeSelector" "tolerations" "securityContext" }}
+{{- $shared := pick (((first .).Values.podTemplate).spec | default dict) "imagePullSecrets" "nodeSelector" "tolerations" "securityContext" }}
 {{- include "fastpath.patched" (list (index . 1) (dict "spec" $shared) (last .)) }}
 {{- end }}

@@ -17,7 +17,7 @@ spec:
   topologySpreadConstraints:
     - topologyKey: topology.kubernetes.io/zone
       maxSkew: 1
-      whenUnsatisfiable: {{ .Values.requireZones | ternary "DoNotSchedule" "ScheduleAnyway" }}
+      whenUnsatisfiable: {{ empty .Values.requireZones | ternary "ScheduleAnyway" "DoNotSchedule" }}
       labelSelector:
         matchLabels: {app: {{ $name }}}
     - topologyKey: kubernetes.io/hostname

@@ -22,6 +22,7 @@ The programs that call the cluster, as a map by the names of their Deployments o
 {{- with .Values.backup }}{{ if .schedule }}
   {{- $_ := set $all (print $name "-backup") (merge (dict "kind" "backup" "rights" "--read * --manage *"
     "command" (list "fastpath" "backup" "create" (hasPrefix "s3://" .to | ternary .to "/backups/fastpath"))) .) }}
+  {{- if not (hasKey . "args") }}{{ $_ := set (get $all (print $name "-backup")) "args" (list "--keep" "28") }}{{ end }}
 {{- end }}{{ end }}
 {{- range $program, $_ := $all }}
   {{- $_ := set . "key" (printf "%s-%s" $program (sha256sum .rights | trunc 6)) }}
