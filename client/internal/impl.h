@@ -11,7 +11,7 @@
 #include "client/fork.h"
 #include "client/internal/core.h"
 #include "client/internal/io/call_watch.h"
-#include "client/internal/io/once_set.h"
+#include "client/internal/io/cleared_uses.h"
 #include "client/internal/loop.h"
 #include "client/internal/micros.h"
 
@@ -35,9 +35,9 @@ class Client::Impl {
   static std::shared_ptr<Impl> Of(const Client& client) { return client.impl_; }
   bool no_fresh() const { return no_fresh_; }
 
-  // True once for each subject. A forked child must not take its parent's lock.
-  bool IsFirstLook(std::string subject) {
-    return !process_.inherited() && looks_.IsFirst(std::move(subject));
+  // Null in a forked child, which must not take its parent's lock.
+  std::shared_ptr<internal::ClearedUses> cleared() const {
+    return process_.inherited() ? nullptr : cleared_;
   }
 
   // `begin(core, done)` starts the operation; `typed(answer)` reads its answer. Its `name` is by
@@ -192,7 +192,7 @@ class Client::Impl {
   const internal::CallWatch::Hook on_call_;
   const bool no_fresh_;
   std::unique_ptr<internal::Loop> loop_;
-  internal::OnceSet looks_;
+  const std::shared_ptr<internal::ClearedUses> cleared_ = std::make_shared<internal::ClearedUses>();
 };
 
 }  // namespace fastpath::client

@@ -55,12 +55,13 @@ Result<Number> Sum(const Result<BatchGetAnswer>& got) {
 }  // namespace
 
 Operation<Number> Counter::Add(Literal delta, CallOptions options) {
-  if (attribute_.status().ok()) {
-    const api::Path& path = attribute_.proto();
-    const HazardKind kind = path.steps_size() > 1 ? HazardKind::kNested : HazardKind::kIncrement;
-    internal::LookForHazard(*client_, key_.table, kind, path.steps(0).name());
-  }
-  return client_->Increment(key_, attribute_, std::move(delta), options);
+  Operation<Number> add = client_->Increment(key_, attribute_, std::move(delta), options);
+  if (!attribute_.status().ok()) return add;
+  const api::Path& path = attribute_.proto();
+  const HazardKind kind = path.steps_size() > 1 ? HazardKind::kNested : HazardKind::kIncrement;
+  return internal::UnlessHazard(*client_, key_.table,
+                                partition::HazardName(kind, path.steps(0).name()), options.deadline,
+                                std::move(add));
 }
 
 Operation<Number> Counter::Read(CallOptions options) {
@@ -89,9 +90,8 @@ ShardedCounter::ShardedCounter(Client& client, std::string table, std::string na
 
 Operation<Nothing> ShardedCounter::Add(Literal delta, CallOptions options) {
   if (!status_.ok()) return internal::Refused<Nothing>(*client_, status_);
-  internal::LookForHazard(*client_, table_, HazardKind::kIncrement, kCount);
   return internal::Then<Nothing>(
-      client_->Increment(ShardAt(random_() % shards_), kCount, std::move(delta), options),
+      Counter(*client_, ShardAt(random_() % shards_), kCount).Add(std::move(delta), options),
       [](Result<Number> added) -> Result<Nothing> {
         if (!added.ok()) return added.failure();
         return Nothing{};

@@ -49,11 +49,10 @@ Idempotency::Idempotency(Client& client, PrimitiveTable table, IdempotencyOption
 Operation<BeginAnswer> Idempotency::Begin(std::string key, std::string request_hash,
                                           std::string token) {
   if (!status_.ok()) return internal::Refused<BeginAnswer>(*client_, status_);
-  internal::LookForHazard(*client_, table_.name, partition::HazardKind::kIdempotency);
   if (token.empty()) token = NewToken();
-  return Operation<BeginAnswer>([self = *this, key = std::move(key), hash = std::move(request_hash),
-                                 token = std::move(token)](
-                                    Operation<BeginAnswer>::Callback done) mutable {
+  Operation<BeginAnswer> begin([self = *this, key = std::move(key), hash = std::move(request_hash),
+                                token = std::move(token)](
+                                   Operation<BeginAnswer>::Callback done) mutable {
     const auto write = [self, key, hash, token](int64_t expires_s, int64_t replaced_s) mutable {
       return self.PutStarted(key, hash, token, expires_s, replaced_s);
     };
@@ -70,6 +69,9 @@ Operation<BeginAnswer> Idempotency::Begin(std::string key, std::string request_h
                       done(std::move(answer));
                     });
   });
+  return internal::UnlessHazard(*client_, table_.name,
+                                partition::HazardName(partition::HazardKind::kIdempotency),
+                                options_.deadline, std::move(begin));
 }
 
 Operation<WriteAnswer> Idempotency::PutStarted(const std::string& key, const std::string& hash,

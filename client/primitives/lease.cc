@@ -27,10 +27,9 @@ Leases::Leases(Client& client, PrimitiveTable table, LeaseOptions options, LogCl
 
 Operation<LeaseAnswer> Leases::Acquire(std::string name, std::string holder, std::string token) {
   if (!status_.ok()) return internal::Refused<LeaseAnswer>(*client_, status_);
-  internal::LookForHazard(*client_, table_.name, partition::HazardKind::kLeases);
   if (token.empty()) token = NewToken();
   LeaseGrant grant{std::move(name), std::move(token), std::move(holder)};
-  return Operation<LeaseAnswer>(
+  Operation<LeaseAnswer> claim(
       [self = *this, grant = std::move(grant)](Operation<LeaseAnswer>::Callback done) mutable {
         const auto write = [self, grant](int64_t expires_s, int64_t replaced_s) mutable {
           return self.Put(grant, expires_s, replaced_s);
@@ -44,11 +43,14 @@ Operation<LeaseAnswer> Leases::Acquire(std::string name, std::string holder, std
               done(LeaseAnswer{true, grant, grant.holder, claimed->expires_s});
             });
       });
+  return internal::UnlessHazard(*client_, table_.name,
+                                partition::HazardName(partition::HazardKind::kLeases),
+                                options_.deadline, std::move(claim));
 }
 
 Operation<LeaseAnswer> Leases::Renew(LeaseGrant grant) {
   if (!status_.ok()) return internal::Refused<LeaseAnswer>(*client_, status_);
-  return Operation<LeaseAnswer>(
+  Operation<LeaseAnswer> claim(
       [self = *this, grant = std::move(grant)](Operation<LeaseAnswer>::Callback done) mutable {
         const auto write = [self, grant](int64_t expires_s, int64_t replaced_s) mutable {
           return self.Extend(grant, expires_s, replaced_s);
@@ -61,6 +63,9 @@ Operation<LeaseAnswer> Leases::Renew(LeaseGrant grant) {
               done(LeaseAnswer{true, grant, grant.holder, claimed->expires_s});
             });
       });
+  return internal::UnlessHazard(*client_, table_.name,
+                                partition::HazardName(partition::HazardKind::kLeases),
+                                options_.deadline, std::move(claim));
 }
 
 Operation<bool> Leases::Release(const LeaseGrant& grant) {

@@ -25,9 +25,8 @@ Operation<RateAnswer> RateLimiter::Take(std::string name, int64_t cost) {
     return internal::Refused<RateAnswer>(
         *client_, absl::InvalidArgumentError("a call costs from 1 to all of the limit"));
   }
-  internal::LookForHazard(*client_, table_.name, partition::HazardKind::kRateLimits);
-  return Operation<RateAnswer>([self = *this, name = std::move(name),
-                                cost](Operation<RateAnswer>::Callback done) mutable {
+  Operation<RateAnswer> take([self = *this, name = std::move(name),
+                              cost](Operation<RateAnswer>::Callback done) mutable {
     const int64_t sent = self.clock_->Monotonic();
     const int64_t now = self.clock_->Now();
     self.Write(name, cost, now)
@@ -36,6 +35,9 @@ Operation<RateAnswer> RateLimiter::Take(std::string name, int64_t cost) {
           done(self.Judge(written, now, cost));
         });
   });
+  return internal::UnlessHazard(*client_, table_.name,
+                                partition::HazardName(partition::HazardKind::kRateLimits),
+                                limit_.deadline, std::move(take));
 }
 
 Result<RateAnswer> RateLimiter::Judge(const Result<WriteAnswer>& written, int64_t now_us,

@@ -3,8 +3,8 @@
 // long as their keys differ.
 //
 // The guarantees need a regional table. In a global one they fail even within one region, since
-// another region's write can replace a record. Calls still work there, and the cluster's status
-// warns (cluster/GLOBAL_TABLES.md "Hazards").
+// another region's write can replace a record. So calls are refused there with INVALID, unless the
+// hazard was accepted (cluster/GLOBAL_TABLES.md "Hazards").
 //
 // Value type.
 #pragma once

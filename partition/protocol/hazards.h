@@ -1,5 +1,5 @@
 // Hazards: uses of a global table that cannot hold across regions (cluster/GLOBAL_TABLES.md
-// "Hazards"). Released programs could do all of them, so they are named and never refused.
+// "Hazards"). Nodes name them, and only the primitives of the C++ client refuse them.
 //
 //   name := kind [":" attribute]
 //

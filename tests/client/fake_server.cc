@@ -140,6 +140,7 @@ void FakeServer::Update(const api::UpdateTableRequest& update, api::Reply& reply
   if (update.has_ttl()) table.set_ttl_attribute(update.ttl().attribute());
   if (update.has_tag()) *table.mutable_tags() = update.tag().tags();
   if (update.has_untag()) table.clear_tags();
+  table.mutable_counters()->MergeFrom(update.counters().add());
   if (update.has_projection()) {
     table.set_fence_space(100);
     *table.mutable_protected_attributes() = update.projection().protect();

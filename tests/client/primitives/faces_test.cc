@@ -2,15 +2,15 @@
 // items, but they never expire.
 #include <gtest/gtest.h>
 
+#include <atomic>
 #include <future>
 #include <memory>
 #include <mutex>
 #include <optional>
-#include <set>
+#include <thread>
 #include <utility>
 
 #include "client/primitives/counter.h"
-#include "client/primitives/hazards.h"
 #include "client/primitives/idempotency.h"
 #include "client/primitives/lease.h"
 #include "client/primitives/rate_limiter.h"
@@ -88,40 +88,69 @@ TEST_F(PrimitiveFaces, EachPrimitiveShowsItsHazardForGlobalTables) {
   expect(Counter(*client, Key("items", "a"), "stats.visits").Add(), "nested:stats");
 }
 
-TEST_F(PrimitiveFaces, AGlobalTableWarnsOnceOfEachHazardThatIsNotAccepted) {
-  server.Intercept([](const api::Request& request, api::Reply& reply) {
+api::Table GlobalTable(const std::string& name) {
+  api::Table table = PrimitiveTable(name).Definition();
+  table.mutable_regions()->set_own(1);
+  table.add_counters("declared");
+  return table;
+}
+
+// The server lists one accepted hazard, and refuses all writes with ACCESS_DENIED.
+std::shared_ptr<std::atomic<int>> CountWritesOfGlobalTables(FakeServer& server,
+                                                            const std::string& accepted) {
+  const auto writes = std::make_shared<std::atomic<int>>();
+  server.Intercept([=](const api::Request& request, api::Reply& reply) {
     if (request.has_region()) {
       auto& hazard = *reply.mutable_region()->add_tables()->add_hazards();
-      hazard.set_name("increment:accepted");
+      hazard.set_name(accepted);
       hazard.set_accepted(true);
-    } else if (request.describe_table().name() == "shared") {
-      *reply.mutable_table() = PrimitiveTable("shared").Definition();
-      reply.mutable_table()->mutable_regions()->set_own(1);
-      reply.mutable_table()->add_counters("declared");
+    } else if (request.has_write()) {
+      ++*writes;
+      reply.set_code(api::ACCESS_DENIED);
     }
-    if (request.has_write()) reply.set_code(api::INVALID);
-    return request.has_write() || reply.has_region() || reply.has_table();
+    return request.has_region() || request.has_write();
   });
-  ASSERT_TRUE(EnsureTable(*client, "shared").Wait().ok());
-  std::multiset<std::string> told;
-  SetHazardHandler([&told](const std::string& warning) { told.insert(warning); });
-  for (const char* table : {"shared", "shared", "items"}) {
-    (void)Leases(*client, table).Acquire("a", "").Wait();
-    (void)Idempotency(*client, table).Begin("b", "hash").Wait();
-    (void)RateLimiter(*client, table, RateLimit::Fixed(9, Milliseconds(60'000))).Take("c").Wait();
-    (void)ShardedCounter(*client, table, "d").Add().Wait();
-    for (const char* attribute : {"declared", "accepted", "visits", "stats.visits"}) {
-      (void)Counter(*client, Key(table, "e"), attribute).Add().Wait();
-    }
+  return writes;
+}
+
+TEST_F(PrimitiveFaces, AGlobalTableRefusesEachHazardThatIsNotAccepted) {
+  ASSERT_TRUE(client->CreateTable(GlobalTable("shared")).Wait().ok());
+  const auto writes = CountWritesOfGlobalTables(server, "increment:accepted");
+  const auto expect_refusal = [](auto operation, const std::string& name) {
+    const auto result = std::move(operation).Wait();
+    EXPECT_EQ(result.code(), api::INVALID);
+    EXPECT_EQ(result.message(), "the global " + partition::WarningOfHazard("shared", name));
+  };
+  for (int round = 0; round < 2; ++round) {
+    expect_refusal(Leases(*client, "shared").Acquire("a", ""), "leases");
+    expect_refusal(Leases(*client, "shared").Renew({"a", "token", ""}), "leases");
+    expect_refusal(Idempotency(*client, "shared").Begin("b", "hash"), "idempotency");
+    expect_refusal(
+        RateLimiter(*client, "shared", RateLimit::Fixed(9, Milliseconds(60'000))).Take("c"),
+        "rate-limits");
+    expect_refusal(ShardedCounter(*client, "shared", "d").Add(), "increment:n");
+    expect_refusal(Counter(*client, Key("shared", "e"), "visits").Add(), "increment:visits");
+    expect_refusal(Counter(*client, Key("shared", "e"), "stats.visits").Add(), "nested:stats");
   }
-  client.reset();
-  SetHazardHandler(nullptr);
-  std::multiset<std::string> expected;
-  for (const char* name : {"leases", "idempotency", "rate-limits", "increment:n",
-                           "increment:visits", "nested:stats"}) {
-    expected.insert("the global " + partition::WarningOfHazard("shared", name));
+  EXPECT_EQ(*writes, 0);
+  for (const char* attribute : {"declared", "accepted"}) {
+    const auto added = Counter(*client, Key("shared", "e"), attribute).Add().Wait();
+    EXPECT_EQ(added.code(), api::ACCESS_DENIED) << added.message();
   }
-  EXPECT_EQ(told, expected);
+  EXPECT_EQ(*writes, 2);
+}
+
+TEST_F(PrimitiveFaces, ATableThatBecomesGlobalIsNoticed) {
+  Leases leases(*client, "items");
+  CountWritesOfGlobalTables(server, "idempotency");
+  ASSERT_EQ(leases.Acquire("a", "").Wait().code(), api::ACCESS_DENIED);
+  auto other = Client::Connect({.endpoints = {server.address()}});
+  ASSERT_TRUE(other->DeleteTable("items").Wait().ok());
+  ASSERT_TRUE(other->CreateTable(GlobalTable("items")).Wait().ok());
+  for (int tries = 0; leases.Acquire("a", "").Wait().code() != api::INVALID; ++tries) {
+    ASSERT_LT(tries, 1200);
+    std::this_thread::sleep_for(Milliseconds(50));
+  }
 }
 
 TEST_F(PrimitiveFaces, ASumWithoutOneShardIsRefused) {

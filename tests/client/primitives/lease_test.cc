@@ -254,7 +254,7 @@ TEST(Lease, ALateRenewalShortensNothing) {
   Program& holder = cluster.Add("a", std::chrono::seconds(2));
   Leases a = LeasesOf(holder, 20), b = LeasesOf(cluster.Add("b"), 20);
   LeaseGrant grant = cluster.Run(a.Acquire("name", "a"))->grant;
-  cluster.RunFor(kSecond);
+  cluster.RunFor(kSecond / 2);
   // The network delays this frame.
   for (size_t node = 0; node < 3; ++node) {
     cluster.simulation().fabric().Block(holder.host->host(),

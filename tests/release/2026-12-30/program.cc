@@ -16,7 +16,6 @@
 #include "client/client.h"
 #include "client/hybrid/mapping/pair_config.h"
 #include "client/hybrid/repository/connection.h"
-#include "client/primitives/hazards.h"
 #include "client/regions.h"
 #include "client/streams/consumer_groups.h"
 #include "client/streams/reader.h"
@@ -129,7 +128,6 @@ void UseFreshReads(Client& client) {
 }
 
 void UseGlobalTables(Client& client) {
-  SetHazardHandler(HazardHandler([](const std::string& warning) { REQUIRE(warning.empty()); }));
   REQUIRE(!client.RemoveRegionAndCopy("missing", "west", /*force=*/true).Wait().ok());
   REQUIRE(!client.CancelRegionRemoval("missing", "west").Wait().ok());
   REQUIRE(!client.PrepareRejoin("missing", api::RegionRequest::Rejoin()).Wait().ok());
