@@ -44,6 +44,17 @@ Pass::Verdict JudgeHere(const Shard& shard, const api::Request& request,
   });
 }
 
+// Whether the read is for a later table than the one that has its name in this replica.
+bool HasEarlierTable(const Replica* replica, const api::Request& request,
+                     const requests::RequestTraits& traits) {
+  if (request.table_space() == 0 || traits.serving.by == requests::Serving::By::kLeader ||
+      replica == nullptr || replica->machine() == nullptr) {
+    return false;
+  }
+  const api::Table* table = replica->machine()->FindTable(traits.table);
+  return table != nullptr && table->space() < request.table_space();
+}
+
 // A new leader serves a read once it has caught up. Only then may it know the table's setting.
 auto CheckingBarriersAgain(Shard* shard, raft::GroupId group, const api::Request& request,
                            ReplyDone done) {
@@ -91,6 +102,10 @@ void Router::Serve(const api::Request& request, const requests::RequestTraits& t
   }
   if (!ids_.Admit(request, traits, *pass, done)) return;
   if (RefusedForHealth(request, traits, done)) return;
+  if (Replica* replica = shard_->FindById(requests::GroupOf(request, traits.route));
+      HasEarlierTable(replica, request, traits)) {
+    return ServeOnceConfirmed(*replica, request, pass, std::move(done));
+  }
   if (requests::FreshOf(request) != api::FRESH_NO) {
     Replica* replica = redirects_->Require(requests::GroupOf(request, traits.route), done);
     if (replica == nullptr) return;
@@ -116,6 +131,17 @@ void Router::Serve(const api::Request& request, const requests::RequestTraits& t
           verdict.code == api::OK || redirects ? std::move(done)(reply)
                                                : Refuse(done, verdict.code, verdict.message);
         }));
+}
+
+// A follower redirects the request. A confirmed leader has the group's present tables.
+void Router::ServeOnceConfirmed(Replica& replica, api::Request request,
+                                const std::shared_ptr<Pass>& pass, ReplyDone done) {
+  request.clear_table_space();
+  replica.Confirm(lifetime_.Guard([this, request = std::move(request), pass,
+                                   done = std::move(done)](api::Reply& confirmed) mutable {
+    if (confirmed.code() != api::OK) return std::move(done)(confirmed);
+    Serve(request, requests::TraitsOf(request), pass, std::move(done));
+  }));
 }
 
 bool Router::RefusedForHealth(const api::Request& request, const requests::RequestTraits& traits,
@@ -153,7 +179,8 @@ api::Reply* Router::ServeAtOnce(const api::Request& request, const requests::Req
   Replica* replica = row_key.empty() ? nullptr : shard_->FindById(request.group());
   if (replica == nullptr || replica->machine() == nullptr ||
       replica->applied_id() != request.group() || !parts_.standing->Refusal().empty() ||
-      JudgeHere(*shard_, request, traits, pass).code != api::OK) {
+      JudgeHere(*shard_, request, traits, pass).code != api::OK ||
+      HasEarlierTable(replica, request, traits)) {
     return nullptr;
   }
   const api::GetRequest& get = request.get();

@@ -72,6 +72,8 @@ class Router {
   IndexRouter& indexes() { return indexes_; }
 
  private:
+  void ServeOnceConfirmed(Replica& replica, api::Request request, const std::shared_ptr<Pass>& pass,
+                          ReplyDone done);
   bool RefusedForHealth(const api::Request& request, const requests::RequestTraits& traits,
                         ReplyDone& done);
   // Calls Route, unless a budget refuses the request.

@@ -65,6 +65,8 @@ struct Core::Op {
   bool stamped = false;         // Its session has a not_after.
   bool session_renewed = false;
   bool leader_first = false;  // An eventual read whose first try went to the leader by choice.
+  // Our map lacks the table. A follower may have missed its deletion, so the leader is asked.
+  bool table_unknown = false;
   api::Code at_deadline = api::DEADLINE;  // The code to report at the deadline.
   std::string last_error;
   std::string unreached;  // The last node that could not be reached, with the reason and advice.

@@ -69,6 +69,13 @@ void Core::Try(Op& op, Micros now) {
   const api::GroupDescriptor* group = by_key ? RouteKey(op) : nullptr;
   if (by_key && group == nullptr) return;
   if (op.tries == 0 && !NameSpace(op)) return;
+  if (op.eventual() || op.request.has_export_()) {
+    // A replica that lags may still have an earlier table of this name.
+    const api::Table* table = routing_.Table(op.traits.table);
+    op.request.set_table_space(table != nullptr ? table->space() : 0);
+    op.table_unknown = table == nullptr;
+    if (op.table_unknown) RefreshMap();
+  }
   Link* link = by_key ? PickReplica(*group, op, now) : PickLink(op, now);
   if (link == nullptr) {
     if (needs_map) RefreshMap();
@@ -174,7 +181,8 @@ Link* Core::PickNode(uint32_t node, Op& op, Micros now) {
 // leader. The first try of an eventual read goes to any replica. Silent nodes come last.
 Link* Core::PickReplica(const api::GroupDescriptor& group, Op& op, Micros now) {
   const bool spares_leader = op.leader_first && op.tries == 1;  // It is silent or overloaded.
-  const bool eventual = op.eventual() && (op.backoffs == 0 || spares_leader) && op.redirects == 0;
+  const bool eventual = op.eventual() && !op.table_unknown && (op.backoffs == 0 || spares_leader) &&
+                        op.redirects == 0;
   if (op.hash && op.mutates()) read_choice_.NoteWrite(*op.hash);
   if (eventual && op.tries == 0 && op.hash) {
     if (Link* link = PickForNewStamp(group, op, now)) return link;

@@ -24,6 +24,8 @@
 namespace fastpath::node {
 namespace {
 
+constexpr Micros kAwaitFirstMap_us = 1'500'000;  // Less than a client's first try.
+constexpr Micros kFirstMapLook_us = 20'000;
 constexpr Micros kRestartAudit_us = 1'000'000;
 // In this time a node reports a call that postpones splits.
 constexpr Micros kPostponementNews_us = 100'000;
@@ -46,6 +48,16 @@ NodeAdmin::NodeAdmin(const Environment& environment, const Shard* shard, const D
       started_(environment.clock->Monotonic()) {}
 
 void NodeAdmin::Map(const api::MapRequest& request, ReplyDone done) {
+  // The map from before a restart may name deleted tables, whose items this node still has.
+  const Micros now = env_.clock->Monotonic();
+  if (!request.of_leader() && !parts_.reporter->informed() && now < started_ + kAwaitFirstMap_us &&
+      !directory_->Base().tables().empty()) {
+    env_.executor->At(now + kFirstMapLook_us,
+                      lifetime_.Guard([this, request, done = std::move(done)]() mutable {
+                        Map(request, std::move(done));
+                      }));
+    return;
+  }
   if (!request.of_leader()) return KnownMap(request.newer_than(), done);
   redirects_->FromMeta(std::move(done),
                        [this, newer_than = request.newer_than()](const Replica&, ReplyDone& done) {

@@ -161,13 +161,6 @@ void History::CheckEventual(std::vector<std::string>& wrong) const {
 }
 
 std::optional<std::string> History::WhyImpossible(const Eventual& read) const {
-  const auto earlier = [this](const auto& item) {
-    return item.found && item.version < earlier_table_below_;
-  };
-  if (earlier(read.floor) ? !read.seen.found || earlier(read.seen)
-                          : !read.floor.found && earlier(read.seen)) {
-    return std::nullopt;
-  }
   if (read.seen.found) {
     if (!Written(read)) return "nobody wrote that";
     if (read.seen.version < read.floor.version) return "it is older";

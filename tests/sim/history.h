@@ -64,9 +64,6 @@ class History {
 
   // The strong operations, as a cluster must show them that was put back to this time.
   History UndoneAfter(Micros time) const;
-  // An earlier table had the same name, and versions below this one. A replica that restarts goes
-  // back to its flushed state, so an eventual read may still show that table's item.
-  void FollowEarlierTable(uint64_t version) { earlier_table_below_ = version; }
 
   // --- the verdict: one line for each violation
   std::vector<std::string> Check() const;
@@ -101,7 +98,6 @@ class History {
   std::vector<Operation> strong_;
   std::vector<uint64_t> versions_;  // Of strong_'s answers.
   std::vector<Eventual> eventual_;
-  uint64_t earlier_table_below_ = 0;
   std::map<std::pair<uint32_t, std::string>, Seen> known_;
   std::vector<Expiring> expiring_;
   std::vector<ExpiringRead> expiring_reads_;

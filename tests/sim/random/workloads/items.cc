@@ -21,7 +21,6 @@ class SingleItems final : public Workload {
   void SetUp() override {
     Create(kTable);
     Create(kExpiringTable, /*expiring=*/true);
-    if (stage_.round > 0) history_.FollowEarlierTable(Describe(kTable).created());
     // An archiver would trim the journals that the other workload reads.
     if (!stage_.plan.Has("journals")) stage_.tables.insert({kTable, kExpiringTable});
   }
