@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <atomic>
 #include <cerrno>
 #include <chrono>
 #include <csignal>
@@ -28,6 +29,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "client/process/log_queue.h"
 #include "client/process/watchdog.h"
@@ -54,6 +56,7 @@
 #include "node/io/machine.h"
 #include "node/io/network.h"
 #include "node/io/node_tls.h"
+#include "node/io/open_ports.h"
 #include "node/io/operation_counters.h"
 #include "node/io/pod_settings.h"
 #include "node/io/region_access.h"
@@ -88,6 +91,7 @@ constexpr size_t kAwaitingCheckLimit = 64;
 constexpr Micros kTlsWatch_us = 1'000'000;
 constexpr Micros kArchiveSaving_us = 5'000'000;  // One save takes less.
 constexpr Micros kArchiveWatch_us = 1'000'000;
+constexpr Micros kOtherNodesWatch_us = 1'000'000;
 constexpr Micros kOwnAddressLook_us = 5'000;
 constexpr std::chrono::seconds kShutdownLimit(35);  // The unit waits for 40 s.
 constexpr std::chrono::seconds kThreadsLimit(5);    // For other threads, after the node's flush.
@@ -165,6 +169,9 @@ class Process {
     files.Update(CheckRegionFiles(config_.node.region));
     if (trial_ == nullptr) files.Update(dev::CheckUnmarked(config_.data));
     files.Update(held_version_.status());
+    if (trial_ == nullptr && config_.node.seeds.empty()) {
+      files.Update(CheckPortsUnlessMember(config_));
+    }
     if (!files.ok()) {
       spdlog::critical("cannot_start reason=\"{}\"", std::string(files.message()));
       return 2;
@@ -261,7 +268,7 @@ class Process {
     Node::Callbacks callbacks;
     callbacks.ready = [this] { trial_ == nullptr ? Ready() : TrialReady(); };
     callbacks.failed = [this](const absl::Status&) {
-      exit_code_ = 1;
+      if (exit_code_ != 2) exit_code_ = 1;
       executor_.Stop();
     };
     callbacks.removed = [this] { Removed(); };
@@ -282,6 +289,11 @@ class Process {
       return status;
     };
     if (trial_ != nullptr) return callbacks;  // A restart would change its ports and its folder.
+    callbacks.may_create = [this] {
+      absl::Status status = CheckPortsOfNewCluster(config_);
+      if (!status.ok()) exit_code_ = 2;
+      return status;
+    };
     callbacks.restart = [this] { Restart(); };
     callbacks.check_restart = std::bind_front(&Process::CheckRestart, this);
     return callbacks;
@@ -393,7 +405,6 @@ class Process {
     resumer_->Follow(*node_);
     std::vector<std::string> warnings = archivers_->report().warnings;
     WarnOfBackupJobs(*node_, clock_, warnings);
-    for (const std::string& text : backup_storage_->export_warnings()) warnings.push_back(text);
     node_->SetArchiveWarnings(std::move(warnings));
     executor_.At(clock_.Monotonic() + kArchiveWatch_us, [this] { WatchArchives(); });
   }
@@ -412,10 +423,10 @@ class Process {
     options.cluster_keys = [this] { return ClusterKeys(); };
     options.boot = node_->transport().boot();
     options.own_node = node_->identity().node;
-    options.runs_repeated_ids = config_.gateway.repeated_ids == "run";
+    options.repeated_ids = [this] { return repeated_ids_.load(); };
     options.repeated_id = [this](const std::string& key) {
-      executor_.Post(
-          [this, key] { node_->repeated_ids().Note(key, !config_.gateway.repeated_ids.empty()); });
+      spdlog::info("repeated_invocation_id key=\"{}\"", absl::CHexEscape(key));
+      executor_.Post([this] { node_->CountRepeatedId(); });
     };
     if (trial_ == nullptr) node_->health().AwaitGateway();
     options.probed = [this](const std::map<uint32_t, Micros>& silent_us) {
@@ -468,6 +479,21 @@ class Process {
       node_->SetSharedSettings(SharedSettingsOf(config_, now));
   }
 
+  // Tells the threads of the gateway and of the jobs what they must know of the other nodes.
+  void WatchOtherNodes() {
+    using gateway::RepeatedIds;
+    const std::string& chosen = config_.gateway.repeated_ids;
+    // The resend of a call that an older gateway has served would look like a new call.
+    const bool answers = chosen == "answer" || node_->transport().HeardDrawerOfNonces();
+    repeated_ids_ = chosen == "run" ? RepeatedIds::kRun
+                    : answers       ? RepeatedIds::kAnswer
+                                    : RepeatedIds::kRunIfSignedAnew;
+    backup_storage_->note_other_keys(std::ranges::any_of(
+        node_->settings().differences(),
+        [](const auto& difference) { return difference.key() == "backup.master_keys_file"; }));
+    executor_.At(clock_.Monotonic() + kOtherNodesWatch_us, [this] { WatchOtherNodes(); });
+  }
+
   void WatchTls() {
     tls_.Inform(*node_);
     ShareSettings();
@@ -478,6 +504,7 @@ class Process {
     tls_.WarnOfMissingKeys(*node_);
     WarnOfKeylessGateway(config_, *node_, *ClusterKeys());
     ShareSettings();
+    WatchOtherNodes();
     ServeGateway();
     StartArchivers();
     std::fprintf(
@@ -501,6 +528,7 @@ class Process {
           "keys are accepted\"");
     }
     ShareSettings();
+    WatchOtherNodes();
     if (const absl::Status status = OpenGateway(); !status.ok()) {
       spdlog::critical("cannot_start reason=\"{}\"", std::string(status.message()));
       gateway_.reset();
@@ -599,6 +627,7 @@ class Process {
   std::unique_ptr<HttpServer> http_;
   std::string http_address_;
   OperationCounters operations_;
+  std::atomic<gateway::RepeatedIds> repeated_ids_ = gateway::RepeatedIds::kAnswer;
   std::unique_ptr<GatewayServer> gateway_;
   std::string gateway_address_;
   std::unique_ptr<Archivers> archivers_;  // From the time at which the node is ready.
@@ -617,6 +646,9 @@ int CheckFiles(const Config& config) {
   status.Update(OpenBackupStorage(config).status());
   status.Update(dev::CheckUnmarked(config.data));
   status.Update(ReadHeldVersion(config.data).status());
+  if (config.node.seeds.empty() || config.node.bootstrap) {
+    status.Update(CheckPortsUnlessMember(config));
+  }
   const absl::StatusOr<PodSettings> pod = ReadPodSettings();
   status.Update(pod.status());
   const int failure = status.ok() ? 1 : 2;

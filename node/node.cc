@@ -296,7 +296,6 @@ void Node::Describe(api::StatusResult& status) const {
   deliveries_->Describe(status);
   standing_->Describe(status);
   health_->Describe(status);
-  repeated_ids_.Describe(status);
   space_->Describe(status);
   status.set_volume(options_.volume);
   directory_->AddWarnings(status);
@@ -361,6 +360,9 @@ void Node::IdentityLoaded(std::optional<Identity> identity) {
 }
 
 void Node::Bootstrap() {
+  if (callbacks_.may_create) {
+    if (absl::Status allowed = callbacks_.may_create(); !allowed.ok()) return Fail(allowed);
+  }
   identity_.cluster_id = RandomId(*ports_.random);
   identity_.node = 1;
   self_.set_id(1);
@@ -422,6 +424,12 @@ absl::Status Node::InheritHold(uint32_t version) {
 }
 
 void Node::Joined(const peer::JoinResult& result) {
+  for (const api::Table& table : result.map().tables()) {
+    if (!table.tuning().encrypted() || options_.storage_encrypted) continue;
+    return Fail(absl::FailedPreconditionError(absl::StrCat(
+        "table ", table.name(), " asks for encryption, so this node takes no data until ",
+        "storage.encrypted declares that its data folder is on an encrypted volume")));
+  }
   if (absl::Status held = InheritHold(result.held_version()); !held.ok())
     return Fail(std::move(held));
   identity_.cluster_id = result.cluster_id();

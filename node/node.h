@@ -40,7 +40,6 @@
 #include "node/environment/hazard_notes.h"
 #include "node/environment/lifetime.h"
 #include "node/health/health.h"
-#include "node/health/repeated_ids.h"
 #include "node/peer_service.h"
 #include "node/peers/transport.h"
 #include "node/regions/links.h"
@@ -81,8 +80,9 @@ class Node {
     // Once: the node cannot go on and must be destroyed; its process ends.
     std::function<void(absl::Status)> failed;
     // These may be null, and may be called more than once.
-    std::function<void()> removed;  // The cluster has removed this node for good.
-    std::function<void()> restart;  // An operator asks for it.
+    std::function<void()> removed;             // The cluster has removed this node for good.
+    std::function<void()> restart;             // An operator asks for it.
+    std::function<absl::Status()> may_create;  // Asked before the node creates a cluster.
     // Makes the hold durable that the node has inherited by joining.
     std::function<absl::Status(uint32_t version)> hold;
     // The keys that this node accepts from now on; first before `ready`.
@@ -127,8 +127,6 @@ class Node {
   bool healthy() const;            // It serves, and reaches a leader of every group.
   std::string WhyUnready() const;  // Why /readyz answers 503. It may be called at any time.
   Health& health() const { return *health_; }
-  RepeatedIds& repeated_ids() { return repeated_ids_; }
-  const RepeatedIds& repeated_ids() const { return repeated_ids_; }
   // Why /healthz/region answers 503. Empty: it answers 200. It may be called before the node is
   // built.
   std::string region_problem() const;
@@ -139,6 +137,7 @@ class Node {
     if (admin_ != nullptr) admin_->FillStatus(status);
   }
   const Metrics& metrics() const { return metrics_; }
+  void CountRepeatedId() { ++metrics_.repeated_ids; }
   const BackgroundBudget& background() const { return background_; }
   const FailingJobs& failing() const { return failing_; }
   const SettingsWatch& settings() const { return settings_; }
@@ -207,7 +206,6 @@ class Node {
   FailingJobs failing_{ports_.clock, [this](raft::GroupId group) { return IdOf(group); }};
   HazardNotes hazards_{ports_.clock};
   SettingsWatch settings_{ports_.clock};
-  RepeatedIds repeated_ids_{ports_.clock};
   bool failed_ = false;
   bool waits_for_space_ = false;
   bool running_ = false;

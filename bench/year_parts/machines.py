@@ -101,15 +101,9 @@ class Machines:
             + packaged.replace("127.0.0.1", host).replace(f"/{DATA}", DATA).replace('"warn"', '"info"') + SETTINGS, encoding="utf-8")
         (self.folder / host / "node.log").symlink_to(pathlib.Path(f"{host}.log").resolve())
         self.install(host, installed)
-        if installed == programs():
-            self.add_new_settings(host)
 
     def install(self, host: str, installed: pathlib.Path) -> None:
         self.sh(f"ln -sfn '{installed}' {host}/bin")
-
-    def add_new_settings(self, host: str) -> None:
-        """The manual asks for these behind its balancer. Releases before command version 26 would refuse them."""
-        self.sh(rf"sed -i -E 's/^#(\[gateway]|repeated_ids)/\1/' {host}/{CONFIG}")
 
     def announce(self, host: str) -> None:
         """Tells the balancer and Prometheus of a new member."""

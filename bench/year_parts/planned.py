@@ -23,8 +23,6 @@ def upgrade(world: World) -> None:
             machines.install(host, programs())
         machines.follow("UPGRADING.md", "Install")
     with world.stage.phase("upgrade made final", PLANNED):
-        for host in machines.hosts:
-            machines.add_new_settings(host)
         machines.follow("UPGRADING.md", "Make it final")
     with world.stage.phase("upgrade of pair and trigger", PLANNED_FOR_PAIR):
         world.pairing.deploy()

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "client/backup/master_keys.h"
 #include "client/backup/memory_budget.h"
 #include "client/backup/store.h"
@@ -29,11 +30,11 @@ struct Storage {
   std::shared_ptr<MemoryBudget> memory;           // All jobs of the node share it.
   // Exports and imports may name only these and `buckets`. "*" stands for all.
   std::vector<std::string> allowed_buckets = {"*"};
-  // The first logs a warning, and the second returns the recent ones for the node's status.
-  std::function<void(const std::string&)> warn_of_export = [](const std::string&) {};
-  std::function<std::vector<std::string>()> export_warnings = [] {
-    return std::vector<std::string>();
-  };
+  // Fails if the node has no master keys, although the cluster's files are meant to be encrypted.
+  // It reads the folder.
+  std::function<absl::Status()> check_keys = [] { return absl::OkStatus(); };
+  // Tells that check whether most other nodes have other master keys than this one.
+  std::function<void(bool)> note_other_keys = [](bool) {};
 
   // `folder` encrypts if the node has master keys. Exports, imports and the records of jobs use
   // this one instead.

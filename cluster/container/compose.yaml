@@ -30,7 +30,7 @@ x-node: &node
         --client-listen 0.0.0.0:7400 --client-advertise "$$0:7400" \
         --peer-listen 0.0.0.0:7401 --peer-advertise "$$0:7401" \
         --http-listen 0.0.0.0:7402 --http-advertise "$$0:7402" --gateway-listen 0.0.0.0:7403 \
-        --admin-key-file "$$FASTPATH_KEY_FILE" --require-keys
+        --admin-key-file "$$FASTPATH_KEY_FILE" --require-keys --allow-open-ports
 
 services:
   secrets:

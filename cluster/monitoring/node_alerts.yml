@@ -153,17 +153,6 @@ groups:
           description: >-
             Follow "Calls wait for items" in the runbook.
 
-      - alert: FastpathRepeatedIds
-        expr: fastpath_repeated_ids_undecided == 1
-        for: 1m
-        labels:
-          severity: warning
-        annotations:
-          summary: >-
-            The Fastpath node {{ $labels.instance }} took new calls for retries.
-          description: >-
-            Their writes may be lost. Follow "Repeated invocation ids" in the runbook.
-
       - alert: FastpathDiskLow
         expr: fastpath_disk_low == 1 unless fastpath_disk_full == 1
         for: 5m

@@ -71,7 +71,8 @@ struct Config {
   std::string data;
   std::string http_listen = "127.0.0.1:7402";
   std::string log_level = "warn";
-  std::string admin_key_file;  // Read into node.admin_keys.
+  std::string admin_key_file;     // Read into node.admin_keys.
+  bool allow_open_ports = false;  // In a cluster that this node creates.
   // The part of the machine's memory that this node may use; see ParseShare.
   std::string memory_share = "1";
   std::optional<uint64_t> memtable_bytes;     // If unset, FitInto chooses (resources.h).

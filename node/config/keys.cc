@@ -128,6 +128,11 @@ std::vector<ConfigKey> AccessSectionKeys(Config& config) {
        .flag = "--require-keys",
        .field = &config.node.require_keys,
        .help = "refuse requests without an access key, also before \"fastpath key require\""},
+      {.name = "allow_open_ports",
+       .scope = kNode,
+       .flag = "--allow-open-ports",
+       .field = &config.allow_open_ports,
+       .help = "create a cluster although ports beyond loopback require no TLS or no access key"},
   };
 }
 
@@ -212,7 +217,8 @@ std::vector<ConfigKey> GatewaySectionKeys(GatewayConfig& gateway) {
       {.name = "backup.allowed_buckets",
        .scope = kCluster,
        .field = &gateway.allowed_buckets,
-       .help = "if it is set, exports and imports may name only these buckets and s3.buckets"},
+       .help = "if it is set, exports and imports may name only these buckets and s3.buckets; "
+               "with master keys or S3, exports always need one of the two lists"},
       {.name = "backup.archive_interval_ms",
        .scope = kCluster,
        .field = &gateway.archive_interval_us,
@@ -249,7 +255,7 @@ std::vector<ConfigKey> GatewaySectionKeys(GatewayConfig& gateway) {
        .scope = kCluster,
        .flag = "--repeated-ids",
        .field = &gateway.repeated_ids,
-       .if_unset = "answer, and warn",
+       .if_unset = "run it if it was signed in another second",
        .help = "for a first attempt with the invocation id and body of an earlier one: run it, or "
                "answer as before"},
       {.name = "gateway.threads",

@@ -110,6 +110,7 @@ struct Metrics {
   uint64_t region_differences = 0;
   uint64_t tombstones_dropped = 0;
 
+  uint64_t repeated_ids = 0;  // First attempts with the invocation id and body of an earlier one.
   // These two are as of the last second.
   api::TlsStatus tls;
   std::vector<std::string> archive_warnings;

@@ -130,7 +130,7 @@ struct Gateway::Impl {
         shared(options.shared),
         slicer(options.slicer),
         boot(options.boot),
-        runs_repeated_ids(options.runs_repeated_ids),
+        repeated_ids(options.repeated_ids),
         probed(options.probed),
         random(ports.random),
         clock(ports.clock),
@@ -166,7 +166,7 @@ struct Gateway::Impl {
            Done done);
   void BeginAgain(const std::shared_ptr<const Begun>& begun, std::set<std::string> tables,
                   Done done);
-  void Identify(const SdkCall& call, Sender& sender) const;
+  void Identify(const SdkCall& call, std::string_view operation, Sender& sender) const;
   void ProbeAtStart();
   void LookLater();
   void Look();
@@ -180,7 +180,7 @@ struct Gateway::Impl {
   const std::shared_ptr<client::internal::SharedState> shared;
   Slicer* const slicer;
   const uint64_t boot;
-  const bool runs_repeated_ids;
+  const decltype(GatewayOptions::repeated_ids) repeated_ids;
   const decltype(GatewayOptions::probed) probed;
   client::internal::Random* random;
   client::internal::Clock* clock;
@@ -252,6 +252,7 @@ std::optional<HttpResponse> Gateway::Impl::ServeBundle(const HttpRequest& reques
 // Records where and when a request arrived. The nodes refuse writes that have waited out a pause.
 void Gateway::Impl::NoteArrival(const HttpRequest& request, Sender& sender) const {
   sender.host = HeaderText(request.headers, "host");
+  sender.signing = HashOfSigningTime(request);
   sender.caller.forwarded.set_boot(boot);
   sender.caller.forwarded.set_arrived_us(static_cast<uint64_t>(clock->Monotonic()));
 }
@@ -272,7 +273,7 @@ void Gateway::Impl::Begin(const SdkCall& call, const std::shared_ptr<Begun>& kep
   }
   if (auto error = ReplaceArns(begun.content, own, parameters, done)) return done(Render(*error));
   if (auto error = Check(parameters, begun.operation->shape())) return done(Render(*error));
-  Identify(call, begun.sender);
+  Identify(call, begun.operation->name, begun.sender);
   done = InRegion(begun.sender.caller.region, std::move(done));
   const Core::Tracing tracing(core, call.trace);
   core.CatchUp();
@@ -280,15 +281,20 @@ void Gateway::Impl::Begin(const SdkCall& call, const std::shared_ptr<Begun>& kep
 }
 
 // Tells the nodes which call this is, and which of its tries.
-void Gateway::Impl::Identify(const SdkCall& call, Sender& sender) const {
+void Gateway::Impl::Identify(const SdkCall& call, std::string_view operation,
+                             Sender& sender) const {
   api::Caller& forwarded = sender.caller.forwarded;
   sender.identity = IdentityOf(call, sender.caller.access_key);
   const std::optional<int> earlier = sender.identity.empty() ? std::nullopt : call.earlier_tries;
   sender.earlier_tries = earlier.value_or(0);
   forwarded.set_earlier_tries(static_cast<uint32_t>(sender.earlier_tries));
   if (earlier != 0) return;
-  forwarded.set_nonce(random->Next() | 1);
-  forwarded.set_runs_anew(runs_repeated_ids);
+  const RepeatedIds rule = repeated_ids();
+  forwarded.set_nonce((rule == RepeatedIds::kRun ? random->Next() : sender.signing) | 1);
+  // A transaction's record has no nonce, so `runs_anew` would refuse a proxy's resend of it.
+  const bool transaction = operation == "TransactWriteItems" || operation == "ExecuteTransaction";
+  forwarded.set_runs_anew(rule == RepeatedIds::kRun ||
+                          (rule == RepeatedIds::kRunIfSignedAnew && !transaction));
 }
 
 // Gives the request names for its tables' ARNs, and makes `done` put them back into the answer.

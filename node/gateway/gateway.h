@@ -27,6 +27,10 @@ class BackupWorkers;
 class Leniency;
 class Slicer;
 
+// What becomes of a first attempt that has the invocation id and body of an earlier one
+// (partition/sessions/DESIGN.md "Repeated invocation ids").
+enum class RepeatedIds { kRunIfSignedAnew, kRun, kAnswer };
+
 struct GatewayOptions {
   std::vector<std::string> endpoints;             // Nodes' client addresses; one is enough.
   std::shared_ptr<BackupWorkers> backup_workers;  // Null: the node has no backup folder.
@@ -48,10 +52,11 @@ struct GatewayOptions {
   Slicer* slicer = nullptr;  // The thread's; it outlives the gateway. Null: nothing is sliced.
   uint64_t boot = 0;         // Names the node's process. The gateway has its monotonic clock.
   uint32_t own_node = 0;     // The id of the node, which eventual reads prefer. 0: none.
-  bool runs_repeated_ids = false;  // A first attempt runs, although another had its id and body.
+  // Any thread may call it.
+  std::function<RepeatedIds()> repeated_ids = [] { return RepeatedIds::kRunIfSignedAnew; };
   // These two run on the gateway's thread, and may be null. The first is told the access key of
-  // such an attempt. The second is told each second for how long each node's client port has been
-  // silent.
+  // an attempt with a repeated id. The second is told each second for how long each node's client
+  // port has been silent.
   std::function<void(const std::string& key)> repeated_id;
   std::function<void(std::map<uint32_t, int64_t> silent_us)> probed;
 };

@@ -444,10 +444,7 @@ void AddHealth(const Node& node, Families& out) {
             health.headroom().outgrown());
   out.Counter("repeated_ids_total",
               "First attempts with the invocation id and body of an earlier one.",
-              node.repeated_ids().total());
-  out.Gauge("repeated_ids_undecided",
-            "1: there was one within a day, and gateway.repeated_ids is not set.",
-            node.repeated_ids().warns());
+              node.metrics().repeated_ids);
 }
 
 void AddStanding(const Standing::State& state, Families& out) {

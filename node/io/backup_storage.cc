@@ -4,10 +4,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <chrono>
-#include <deque>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <utility>
 #include <vector>
@@ -18,6 +15,7 @@
 #include "client/aws/temporary_keys.h"
 #include "client/backup/encrypted_store.h"
 #include "client/backup/s3/s3_store.h"
+#include "node/io/lost_master_keys.h"
 #include "partition/model/shell_word.h"
 
 namespace fastpath::node {
@@ -25,38 +23,6 @@ namespace {
 
 namespace aws = client::aws;
 namespace s3 = client::backup::s3;
-
-constexpr std::chrono::hours kExportWarningLife{24};
-constexpr size_t kExportWarningsLimit = 8;
-
-class ExportWarnings {
- public:
-  void Add(const std::string& text) {
-    spdlog::warn("export_to_unlisted_bucket reason=\"{}\"", text);
-    const std::lock_guard lock(mutex_);
-    std::erase_if(newest_, [&](const Entry& entry) { return entry.text == text; });
-    newest_.push_back({text, std::chrono::steady_clock::now() + kExportWarningLife});
-    if (newest_.size() > kExportWarningsLimit) newest_.pop_front();
-  }
-
-  std::vector<std::string> Recent() {
-    const std::lock_guard lock(mutex_);
-    std::vector<std::string> texts;
-    for (const Entry& entry : newest_) {
-      if (std::chrono::steady_clock::now() < entry.until) texts.push_back(entry.text);
-    }
-    return texts;
-  }
-
- private:
-  struct Entry {
-    std::string text;
-    std::chrono::steady_clock::time_point until;
-  };
-
-  std::mutex mutex_;
-  std::deque<Entry> newest_;
-};
 
 absl::Status WrongStorageKey(const char* key, absl::string_view why) {
   return absl::InvalidArgumentError(absl::StrCat(key, ": ", why));
@@ -178,9 +144,7 @@ absl::StatusOr<client::backup::Storage> OpenBackupStorage(const Config& config) 
   storage.below_encryption = storage.folder.store();
   storage.folder = client::backup::WithEncryption(storage.folder, *encryption);
   storage.allowed_buckets = config.gateway.allowed_buckets;
-  const auto warnings = std::make_shared<ExportWarnings>();
-  storage.warn_of_export = [warnings](const std::string& text) { warnings->Add(text); };
-  storage.export_warnings = [warnings] { return warnings->Recent(); };
+  if (!folder.empty() && storage.master_keys == nullptr) GuardAgainstLostKeys(storage);
   return storage;
 }
 

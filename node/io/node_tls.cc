@@ -24,18 +24,24 @@ std::string AdvertisedHost(const std::string& advertise, const std::string& list
 
 }  // namespace
 
+std::vector<std::string> PortsBeyondLoopback(const Config& config) {
+  const std::pair<const char*, const std::string&> ports[] = {{"client", config.node.client_listen},
+                                                              {"peer", config.node.peer_listen},
+                                                              {"http", config.http_listen},
+                                                              {"gateway", config.gateway.listen}};
+  std::vector<std::string> exposed;
+  for (const auto& [name, address] : ports) {
+    if (!address.empty() && !IsLoopback(address))
+      exposed.push_back(absl::StrCat(name, "=", address));
+  }
+  return exposed;
+}
+
 NodeTls::NodeTls(const Config& config)
     : files_{config.tls.ca_file, config.tls.cert_file, config.tls.key_file, config.tls.crl_file},
       require_client_certificate_(config.tls.require_client_certificate) {
   const NodeOptions& node = config.node;
-  const std::pair<const char*, const std::string&> ports[] = {{"client", node.client_listen},
-                                                              {"peer", node.peer_listen},
-                                                              {"http", config.http_listen},
-                                                              {"gateway", config.gateway.listen}};
-  for (const auto& [name, address] : ports) {
-    if (address.empty() || IsLoopback(address)) continue;
-    status_.add_exposed(absl::StrCat(name, "=", address));
-  }
+  for (const std::string& port : PortsBeyondLoopback(config)) status_.add_exposed(port);
   status_.set_mode("off");
   if (files_.cert_file.empty()) return;
   status_.set_mode(config.tls.mode.empty() ? "require" : config.tls.mode);

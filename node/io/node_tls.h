@@ -4,6 +4,7 @@
 
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "node/config/config.h"
 #include "node/io/port_tls.h"
@@ -12,6 +13,9 @@
 namespace fastpath::node {
 
 class Node;
+
+// As "client=0.0.0.0:7400".
+std::vector<std::string> PortsBeyondLoopback(const Config& config);
 
 class NodeTls {
  public:

@@ -174,6 +174,7 @@ peer::Hello Transport::Link::OwnHello() const {
   hello.set_boot(owner_->watch_.boot);
   hello.set_new_certificates(owner_->new_certificates_);
   hello.set_command_version(owner_->command_version_);
+  hello.set_derives_nonces(true);
   if (owner_->identity_->member()) *hello.mutable_self() = *owner_->handlers_.self;
   if (node_ != 0) *hello.mutable_seen() = owner_->MarkOf(node_);
   return hello;

@@ -250,6 +250,14 @@ uint32_t Transport::CommandVersion(raft::NodeId node) const {
   return found == peers_.end() ? 0 : found->second.command_version;
 }
 
+bool Transport::HeardDrawerOfNonces() const {
+  constexpr Micros kResentWithin_us = 70'000'000;
+  const Micros since = clock_->Monotonic() - kResentWithin_us;
+  return std::ranges::any_of(peers_, [since](const auto& entry) {
+    return entry.second.draws_nonces && entry.second.heard_at > since;
+  });
+}
+
 bool Transport::Hears(raft::NodeId node) const {
   const auto found = peers_.find(node);
   return found != peers_.end() && !found->second.lost;
@@ -449,6 +457,7 @@ void Transport::Meet(const peer::Hello& hello) {
   NoteCertificateOf(hello, peer);
   peer.boot = hello.boot();
   peer.command_version = hello.command_version();
+  peer.draws_nonces = !hello.derives_nonces();
   peer.heard_at = clock_->Monotonic();
   peer.lost = false;
   if (!anew) return;

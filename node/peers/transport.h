@@ -151,6 +151,8 @@ class Transport final : public raft::Transport {
   // As the node last said; 0: it said none.
   uint32_t CommandVersion(raft::NodeId node) const;
   void SayCommandVersion(uint32_t version) { command_version_ = version; }  // In later handshakes.
+  // Whether a node without Hello.derives_nonces was heard so lately that its calls may be resent.
+  bool HeardDrawerOfNonces() const;
 
   bool Hears(raft::NodeId node) const;  // It has not been silent for Watch::silence.
 
@@ -209,6 +211,7 @@ class Transport final : public raft::Transport {
     bool disk_exhausted = false;
     Wish wish;
     uint32_t command_version = 0;
+    bool draws_nonces = false;
     uint32_t new_certificates = 0;  // As in its last Hello.
     // Its connections were ended for another process that claims its id, and it has sent no frame
     // since. All its open connections are newer than every Hello that is held.

@@ -215,7 +215,7 @@ class Nodes(EncryptionTest):
             "ContinuousBackupsDescription"]["PointInTimeRecoveryDescription"].get("LatestRestorableDateTime", 0) >= time_s)
 
     def test_backups_and_archives_are_encrypted_but_exports_are_not(self):
-        self.start(*self.configuration(), "--master-keys", self.keys)
+        self.start(*self.configuration('allowed_buckets = ["out"]'), "--master-keys", self.keys)
         self.call("CreateTable", **definition("cards"))
         self.call("UpdateContinuousBackups", TableName="cards", PointInTimeRecoverySpecification={"PointInTimeRecoveryEnabled": True})
         self.restorable_after(1)
@@ -244,6 +244,52 @@ class Nodes(EncryptionTest):
         for name in ("copy", "past"):
             self.assertEqual(self.node.items(name), self.node.items("cards"))
 
+    def refused_export(self):
+        arn = self.call("DescribeTable", TableName="cards")["Table"]["TableArn"]
+        refusal = str(self.call("ExportTableToPointInTime", 400, TableArn=arn, S3Bucket="exprots"))
+        self.assertFalse((self.backups / "buckets").exists())
+        return refusal
+
+    def expect_nothing_plain(self, node, evidence):
+        self.node = node
+        self.assertRegex(str(self.call("CreateBackup", 400, TableName="cards", BackupName="plain")), f"no master keys.*{evidence}")
+        self.assertIn("no master keys", self.refused_export())
+
+    def test_a_node_with_keys_exports_only_to_listed_buckets(self):
+        self.start(*self.configuration(), "--master-keys", self.keys)
+        self.fill()
+        self.assertIn("exprots is neither in backup.allowed_buckets nor in s3.buckets", self.refused_export())
+
+    def test_a_node_that_loses_its_keys_adds_nothing_plain_to_encrypted_backups(self):
+        self.start(*self.configuration(), "--master-keys", self.keys)
+        self.fill()
+        self.back_up_by_the_api()
+        self.restart(*self.configuration())
+        self.expect_nothing_plain(self.node, "is encrypted")
+        self.node.fastpath("table", "update", "cards", "--recovery", "1d")
+        eventually("the archiver is refused", lambda: re.search("archive.*no master keys", self.node.run("cluster", "status").stdout))
+        self.assertEqual(stored_files(self.backups / "archives"), [])
+        self.restart(*self.configuration(), "--master-keys", self.keys)
+        self.restorable_after(1)
+
+    def test_a_node_that_loses_its_keys_adds_nothing_plain_to_encrypted_archives(self):
+        self.start(*self.configuration(), "--master-keys", self.keys)
+        self.fill()
+        self.node.fastpath("table", "update", "cards", "--recovery", "1d")
+        self.restorable_after(1)
+        self.restart(*self.configuration())
+        self.expect_nothing_plain(self.node, "is encrypted")
+
+    def test_a_node_without_the_keys_of_the_others_makes_no_first_backup(self):
+        self.start(*self.configuration(), "--master-keys", self.keys)
+        self.fill()
+        other = Node(BIN, self.folder / "other", "--insecure-no-auth", "--seed", self.node.address("peer"), *self.configuration())
+        self.addCleanup(other.kill)
+        probe = json.dumps({"TableArn": "arn:aws:dynamodb:local:000000000000:table/none", "S3Bucket": "none", "ExportTime": 1})
+        eventually("it knows of the difference", lambda: "no master keys" in other.ask(
+            "/", 3, "POST", probe, {"X-Amz-Target": "DynamoDB_20120810.ExportTableToPointInTime"})[1])
+        self.expect_nothing_plain(other, "other nodes have some")
+
     def test_a_node_that_gets_a_key_reads_earlier_backups_only_with_permission(self):
         self.start(*self.configuration())
         self.fill()
@@ -262,6 +308,22 @@ class Nodes(EncryptionTest):
                               capture_output=True, text=True, check=False)
         self.assertEqual(done.returncode, 2)
         self.assertRegex(done.stderr, "backup.master_keys_file: .*chmod o=")
+
+    def test_a_type_of_encryption_alone_asks_for_it(self):
+        self.start()
+        self.assertIn("`encrypted = true`", str(self.call("CreateTable", 400, **definition("cards", SSESpecification={"SSEType": "KMS"}))))
+        self.restart("--storage-encrypted")
+        self.call("CreateTable", **definition("cards", SSESpecification={"Enabled": True}))
+        self.call("UpdateTable", TableName="cards", SSESpecification={"SSEType": "KMS"})
+        self.assertEqual(self.once_active("cards").get("SSEDescription"), ENABLED)
+
+    def test_only_a_declared_volume_joins_the_cluster_of_an_encrypted_table(self):
+        self.start("--storage-encrypted")
+        self.call("CreateTable", **definition("cards", SSESpecification={"Enabled": True}))
+        joining = (BIN, self.folder / "other", "--memory-share=1/8", "--seed", self.node.address("peer"))
+        with self.assertRaisesRegex(AssertionError, "table cards asks for encryption"):
+            self.addCleanup(Node(*joining).kill)
+        self.addCleanup(Node(*joining, "--storage-encrypted").kill)
 
     def test_tables_ask_for_encryption_only_on_a_declared_volume(self):
         def described(name):

@@ -32,7 +32,8 @@ set_tests_properties(node_console node_console_work PROPERTIES TIMEOUT 1800 LABE
 set_tests_properties(node_console node_console_work PROPERTIES COST 100) # Too long for the end of the run.
 
 add_test(NAME node_settings COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/settings_test.py)
-set_tests_properties(node_settings PROPERTIES TIMEOUT 300 LABELS "slow;rocksdb"
+add_test(NAME node_open_ports COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/open_ports_test.py)
+set_tests_properties(node_settings node_open_ports PROPERTIES TIMEOUT 300 LABELS "slow;rocksdb"
                      ENVIRONMENT "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>")
 
 add_test(NAME node_pods COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/pods_test.py)

@@ -153,7 +153,8 @@ class Ports(Case):
         node = self.node({})
         # The node does not recognise this spelling as loopback, so the test exposes nothing.
         self.assertEqual(socket.gethostbyname("127.1"), "127.0.0.1")
-        node.configure({"listen.client": f"127.1:{node.ports['client']}", "advertise.client": node.address("client")})
+        node.configure({"listen.client": f"127.1:{node.ports['client']}", "advertise.client": node.address("client"),
+                        "allow_open_ports": True})
         self.assertRegex(node.start().ready().log(), "(?s)exposed client=127.1.*not require TLS.*no access key")
         self.assertRegex(output(node.fastpath("cluster", "status")), "warning: .*not require TLS.*\nwarning: .*no access key")
         node.refuses("may not have TLS", "table", "list", ca=self.ours.ca)

@@ -149,9 +149,16 @@ absl::StatusOr<Location> ObjectPath(const client::backup::Storage& storage,
   return Location(std::string(client::backup::kS3Scheme) + bucket + "/" + key, storage.s3);
 }
 
-bool IsStrayBucket(const client::backup::Storage& storage, const std::string& bucket) {
-  return (storage.master_keys != nullptr || storage.s3 != nullptr) &&
-         !HasBucket(storage.buckets, bucket) && !HasBucket(storage.allowed_buckets, bucket);
+absl::Status CheckBucketOfExport(const client::backup::Storage& storage,
+                                 const std::string& bucket) {
+  if (HasBucket(storage.buckets, bucket) || HasBucket(storage.allowed_buckets, bucket)) {
+    return absl::OkStatus();
+  }
+  if (storage.master_keys == nullptr && storage.s3 == nullptr) return storage.check_keys();
+  return absl::InvalidArgumentError(absl::StrCat(
+      "Invalid S3Bucket: ", bucket,
+      " is neither in backup.allowed_buckets nor in s3.buckets. Exports are not encrypted, so a "
+      "node with master keys or S3 writes them only to the buckets that it lists by name"));
 }
 
 absl::StatusOr<std::vector<DataObject>> DataObjects(const client::backup::Storage& storage,

@@ -19,9 +19,9 @@ absl::StatusOr<client::backup::Location> ObjectPath(const client::backup::Storag
                                                     const std::string& bucket,
                                                     const std::string& key);
 
-// Whether an export to this bucket stays below FOLDER although the operator has not listed it, on a
-// node that has S3 or encrypts. The caller has probably mistyped the name of a real bucket.
-bool IsStrayBucket(const client::backup::Storage& storage, const std::string& bucket);
+// Exports are not encrypted. So on a node that has S3 or should encrypt, they stay below FOLDER
+// only for a bucket that the operator has listed: any other is probably a mistyped one.
+absl::Status CheckBucketOfExport(const client::backup::Storage& storage, const std::string& bucket);
 
 struct DataObject {
   client::backup::Location path;

@@ -47,19 +47,6 @@ void AnswerExport(Task& task, const Jobs& jobs, const Job& job) {
   task.Answer(json.EndObject());
 }
 
-void AnswerBegunExport(Task& task, const Jobs& jobs, const Job& job) {
-  const std::string bucket = task.Text("S3Bucket");
-  if (IsStrayBucket(task.storage, bucket)) {
-    task.storage.warn_of_export(
-        absl::StrCat("table ", job.table().name(), " was exported, not encrypted, to ",
-                     (task.storage.folder / "buckets" / bucket).string(),
-                     ", since s3.buckets lacks the bucket ", bucket,
-                     ". If that is a mistake, delete this export's files; the table keeps its "
-                     "items. List the intended buckets in backup.allowed_buckets"));
-  }
-  AnswerExport(task, jobs, job);
-}
-
 // The newest changes are not in the archive yet.
 absl::StatusOr<backup::Archive> AwaitArchive(const Task& task, const backup::Archive& archive,
                                              uint64_t at_s) {
@@ -90,7 +77,7 @@ Refusal ExportPast(Task& task, const Recoverable& source, uint64_t at_s, const L
     job.set_bytes(backup::TotalsOf(*made).item_bytes);
     return absl::OkStatus();
   };
-  return Jobs(task, "Export").Run(source.table.name(), AnswerBegunExport, work);
+  return Jobs(task, "Export").Run(source.table.name(), AnswerExport, work);
 }
 
 // Nothing: the time means the present. OutOfRange: it cannot be exported.
@@ -121,6 +108,8 @@ Refusal ExportTableToPointInTime(Task& task) {
   const auto folder =
       ObjectPath(task.storage, place.bucket(), FilePath(place.prefix()) / backup::kExportsFolder);
   if (!folder.ok()) return RefusalOf(folder.status());
+  if (Refusal refusal = RefusalOf(CheckBucketOfExport(task.storage, place.bucket())))
+    return refusal;
   if (const std::optional<uint64_t> at_s = SecondOf(task, "ExportTime")) {
     const auto source = SourceOfExport(task, table, *at_s);
     if (absl::IsOutOfRange(source.status())) {
@@ -129,7 +118,7 @@ Refusal ExportTableToPointInTime(Task& task) {
     if (!source.ok()) return RefusalOf(source.status());
     if (source->has_value()) return ExportPast(task, **source, *at_s, *folder, place);
   }
-  return Jobs(task, "Export").RunCopy(table, AnswerBegunExport, *folder, place);
+  return Jobs(task, "Export").RunCopy(table, AnswerExport, *folder, place);
 }
 
 Refusal DescribeExport(Task& task) {

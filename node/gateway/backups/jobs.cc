@@ -348,6 +348,10 @@ Refusal Jobs::Run(const std::string& table, Describe describe, const Work& work)
   if (misplaced ? HasRecovery(task_.cluster) : absl::IsUnavailable(placed)) {
     return RefuseAndWarn(job, placed);
   }
+  if (kind_ == "Backup") {
+    const absl::Status keys = task_.storage.check_keys();
+    if (!keys.ok()) return RefuseAndWarn(job, keys);
+  }
   std::unique_ptr<backup::FolderLock> lock;
   if (Refusal refusal = Enter(job, lock)) return refusal;
   if (!lock) {

@@ -87,6 +87,12 @@ std::string IdentityOf(const SdkCall& call, std::string_view access_key) {
   return identity;
 }
 
+// A presigned request has the time in its target.
+uint64_t HashOfSigningTime(const HttpRequest& request) {
+  return model::XxHash64(Std(EitherHeader(request, "x-amz-date", "date")),
+                         model::XxHash64(request.target, 0));
+}
+
 bool IsTraceId(std::string_view text) {
   return text.find_first_not_of("0123456789abcdefABCDEF-") == std::string_view::npos &&
          text.find_first_not_of('0') != std::string_view::npos;

@@ -2,6 +2,7 @@
 // that is malformed counts as absent. Pure; thread-safe.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -29,6 +30,9 @@ SdkCall SdkCallOf(const HttpRequest& request);
 // 16 bytes that are the same for all tries of one call by an SDK, and for nothing else. Empty if
 // the caller sends no invocation id.
 std::string IdentityOf(const SdkCall& call, std::string_view access_key);
+// The same for a request and a proxy's copy of it, but not for one that was signed in another
+// second.
+uint64_t HashOfSigningTime(const HttpRequest& request);
 bool IsTraceId(std::string_view text);
 
 }  // namespace fastpath::node::gateway

@@ -412,7 +412,7 @@ absl::Status UpdateTable(Call& call) {
   if (absl::Status bad = CheckEncryption(call); !bad.ok()) return bad;
   TableChanges changes;
   if (const auto encryption = Find(call.parameters, "SSESpecification")) {
-    changes.tuning.set_encrypted(FlagOf(ObjectOf(*encryption), "Enabled"));
+    changes.tuning.set_encrypted(AsksForEncryption(ObjectOf(*encryption)));
   }
   if (absl::Status bad = ReadIndexUpdates(call.parameters, changes); !bad.ok()) return bad;
   for (api::Index& index : changes.created) index.set_async(call.async_indexes);

@@ -56,10 +56,10 @@ absl::Status CheckEncryptionIn(const dom::object& owner, const char* member,
     return model::InvalidParameter(
         absl::StrCat(member, ".KMSMasterKeyId: encryption under keys of KMS is not supported"));
   }
-  if (storage_encrypted || !FlagOf(ObjectOf(*json), "Enabled")) return absl::OkStatus();
+  if (storage_encrypted || !AsksForEncryption(ObjectOf(*json))) return absl::OkStatus();
   return model::InvalidParameter(
-      absl::StrCat(member,
-                   ".Enabled: until `encrypted = true` in this node's [storage] declares an "
+      absl::StrCat(member, Find(ObjectOf(*json), "Enabled") ? ".Enabled" : ".SSEType",
+                   ": until `encrypted = true` in this node's [storage] declares an "
                    "encrypted volume, encryption is not supported"));
 }
 
@@ -102,9 +102,14 @@ absl::Status CheckEncryption(const Call& call) {
 }
 
 // Off is stored as absent, so that a cluster of an earlier command version accepts the table.
+bool AsksForEncryption(const dom::object& specification) {
+  if (Find(specification, "Enabled")) return FlagOf(specification, "Enabled");
+  return Find(specification, "SSEType").has_value();
+}
+
 void ReadEncryptionOf(const dom::object& owner, const char* member, api::Table& table) {
   const auto json = Find(owner, member);
-  if (json && FlagOf(ObjectOf(*json), "Enabled")) {
+  if (json && AsksForEncryption(ObjectOf(*json))) {
     table.mutable_tuning()->set_encrypted(true);
   } else if (json && table.has_tuning()) {
     table.mutable_tuning()->clear_encrypted();

@@ -35,6 +35,8 @@ absl::Status ReadTuningOf(const dom::object& owner, Tuned& tuned,
 // Checks the SSESpecification of any call, also an override or that of an import. Only a node with
 // `storage_encrypted` or a leniency accepts one that is enabled.
 absl::Status CheckEncryption(const Call& call);
+// By `Enabled`, or else by naming a type.
+bool AsksForEncryption(const dom::object& specification);
 // Applies the SSESpecification in `member` to a table that does not exist yet.
 void ReadEncryptionOf(const dom::object& owner, const char* member, api::Table& table);
 

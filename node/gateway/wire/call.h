@@ -44,6 +44,7 @@ struct Sender {
   std::string host;       // As the caller knows this gateway.
   std::string identity;   // 16 bytes, the same for all tries of a call by an SDK; or empty.
   int earlier_tries = 0;  // Of that call.
+  uint64_t signing = 0;   // See HashOfSigningTime.
 };
 
 class BackupWorkers;

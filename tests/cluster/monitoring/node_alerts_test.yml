@@ -165,18 +165,6 @@ tests:
         exp_samples: [{labels: '{alertname="FastpathLongItemWaits"}', value: 1}]
       - {eval_time: 40m, expr: ALERTS, exp_samples: []}
 
-  - name: FastpathRepeatedIds
-    interval: 1m
-    input_series:
-      - {series: 'up{job="fastpath-node", instance="a"}', values: 1x50}
-      - {series: 'fastpath_repeated_ids_undecided{job="fastpath-node", instance="a"}', values: 0x10 1x9 0x30}
-    promql_expr_test:
-      - {eval_time: 10m, expr: ALERTS, exp_samples: []}
-      - eval_time: 18m
-        expr: count by (alertname) (ALERTS{alertstate="firing"})
-        exp_samples: [{labels: '{alertname="FastpathRepeatedIds"}', value: 1}]
-      - {eval_time: 40m, expr: ALERTS, exp_samples: []}
-
   - name: FastpathNodeCutOff, and then a group of which no node has a replica left
     interval: 1m
     input_series:

@@ -274,7 +274,7 @@ def imports(ledger):
         ledger.shows("ImportTable", lambda: import_of("rows", dict(definition(by_kind()), **table), **csv),
                      dict(ImportStatus="COMPLETED", ImportedItemCount=1, ClientToken=present, S3BucketSource=dict(S3BucketOwner=OWNER),
                           Table={name: each for name, each in table.items() if name != "BillingMode"}), with_table)
-    job = ledger.shows("ImportTable", lambda: import_of("bad", definition(SSESpecification=dict(SSEType="KMS")),
+    job = ledger.shows("ImportTable", lambda: import_of("bad", definition(SSESpecification={}),
                                                         InputCompressionType="GZIP"),
                        dict(ImportStatus="FAILED", FailureCode="ItemValidationError", InputCompressionType="GZIP"), at_end)
     list_of_jobs(ledger, "Import", "ImportSummaryList", "PageSize", job)

@@ -1,4 +1,4 @@
-"""A node that wakes runs no abandoned call, and a new call with an old invocation id is not lost in silence."""
+"""A node that wakes runs no abandoned call, and a new call with an old invocation id runs."""
 
 import http.client
 import json
@@ -52,7 +52,7 @@ class Frozen(GatewayTest):
 
 
 class RepeatedIds(GatewayTest):
-    def on_a_node(self, *flags):
+    def on_a_node(self, *flags, pause_s=1):
         """Puts, deletes and puts under one id. Returns the node, its client, and whether the item is there."""
         node = support.Node(cluster().programs, self.enterContext(support.folder()) / "node", "--groups=1", "--insecure-no-auth", *flags)
         self.addCleanup(node.kill)
@@ -63,22 +63,31 @@ class RepeatedIds(GatewayTest):
         self.enterContext(mock.patch("uuid.uuid4", return_value=uuid.UUID(int=1)))
         db.put_item(TableName="things", Item=item(p="a"))
         db.delete_item(TableName="things", Key=item(p="a"))
+        time.sleep(pause_s)
         db.put_item(TableName="things", Item=item(p="a"))
         wait_for(lambda: "fastpath_repeated_ids_total 1" in node.ask("/metrics")[1], tries=100)
         return node, db, "Item" in db.get_item(TableName="things", Key=item(p="a"), ConsistentRead=True)
 
-    def test_status_warns_by_default(self):
+    def test_a_call_that_is_signed_in_another_second_runs(self):
         node, _, present = self.on_a_node()
-        self.assertFalse(present)
-        self.assertRegex(node.fastpath("cluster", "status"), 'warning: .*"clone".*gateway.repeated_ids')
-
-    def test_an_operator_accepts_that(self):
-        node, _, present = self.on_a_node("--repeated-ids=answer")
-        self.assertFalse(present)
+        self.assertTrue(present)
         node.fastpath("cluster", "status", "--strict")
 
-    def test_they_run_anew(self):
-        node, db, present = self.on_a_node("--repeated-ids=run")
+    def test_a_proxys_copy_counts_once_on_any_node(self):
+        add = dict(TableName=self.hash_table, Key=item(p=self.p), UpdateExpression="ADD n :1", ExpressionAttributeValues={":1": {"N": "1"}})
+        invocation = unique()
+        for expected in (1, 2, 3):
+            headers, body = try_of("UpdateItem", add, 0, invocation, 1)
+            headers["Host"] = f"127.0.0.1:{cluster().gateway_port(0)}"
+            self.assertEqual([send(node, "POST", "/", headers, body).status for node in (0, 1, 2)], [200] * 3)
+            self.assertEqual(self.get(self.hash_table, p=self.p)["n"], expected)
+            time.sleep(1)
+
+    def test_an_operator_can_have_them_answered(self):
+        self.assertFalse(self.on_a_node("--repeated-ids=answer")[2])
+
+    def test_an_operator_can_have_them_run_within_a_second(self):
+        node, db, present = self.on_a_node("--repeated-ids=run", pause_s=0)
         self.assertTrue(present)
         lock = dict(TableName="things", Item=item(p="lock"), ConditionExpression="attribute_not_exists(p)")
         db.put_item(**lock)

@@ -94,7 +94,7 @@ class Refused(GatewayTest):
 
     def test_a_member_is_named(self):
         values = dict(string="arn:aws:dynamodb:us-east-1:000000000000:table/other", boolean=True,
-                      S3SseAlgorithm="AES256", TableClass="STANDARD")
+                      S3SseAlgorithm="AES256", SSEType="KMS", TableClass="STANDARD")
         for operation, path, member in request_members(REFUSED):
             self.check_names(operation, path, values.get(member.type, {}))
 

@@ -354,7 +354,13 @@ class NodeInS3(S3Test):
             self.db.export_table_to_point_in_time(TableArn=table, S3Bucket="exprots")
         self.assertEqual(self.server.keys(self.bucket, f"{ODD}/buckets"), [])
         self.db.export_table_to_point_in_time(TableArn=table, S3Bucket="exports")
-        self.assertNotIn("export_to_unlisted_bucket", self.node.log())
+
+    def test_a_node_with_s3_refuses_an_export_to_an_unlisted_bucket(self):
+        self.start()
+        table = self.db.describe_table(TableName="things")["Table"]["TableArn"]
+        with self.invalid(re.compile("exprots is neither in backup.allowed_buckets")):
+            self.db.export_table_to_point_in_time(TableArn=table, S3Bucket="exprots")
+        self.assertEqual(self.server.keys(self.bucket, f"{ODD}/buckets"), [])
 
     def test_an_empty_list_allows_no_further_bucket(self):
         self.start(of_backup="allowed_buckets = []")
@@ -381,7 +387,7 @@ class NodeInS3(S3Test):
 
     def test_exports_and_imports_reach_only_the_listed_buckets(self):
         listed, unlisted = self.server.new_bucket(), self.server.new_bucket()
-        self.start(f'buckets = ["{listed}"]')
+        self.start(f'buckets = ["{listed}"]', of_backup=f'allowed_buckets = ["{unlisted}"]')
         for bucket, holder, below in ((listed, listed, ""), (unlisted, self.bucket, f"{ODD}/buckets/{unlisted}")):
             arn = self.db.export_table_to_point_in_time(
                 TableArn=self.db.describe_table(TableName="things")["Table"]["TableArn"], S3Bucket=bucket,
@@ -398,8 +404,6 @@ class NodeInS3(S3Test):
             wait_for(lambda: self.db.describe_import(ImportArn=arn)["ImportTableDescription"]["ImportStatus"] != "IN_PROGRESS")
             self.assertEqual(self.node.items(bucket), self.node.items("things"))
         self.assertEqual(self.server.keys(unlisted), [])
-        self.assertEqual(self.node.log().count("export_to_unlisted_bucket"), 1)
-        wait_for(lambda: f"s3.buckets lacks the bucket {unlisted}" in self.node.run("--json", "cluster", "status").stdout)
 
     def test_an_outage_refuses_no_write_and_hides_no_backup(self):
         self.start("attempts = 1")

@@ -32,7 +32,7 @@ class Tables(GatewayTest):
     @cases(same_throughput=units(1, 2),
            same_throughput_of_an_index=dict(GlobalSecondaryIndexUpdates=[dict(Update=dict(IndexName="by_kind", **units(3, 4)))]),
            no_stream=dict(StreamSpecification=dict(StreamEnabled=False, StreamViewType="KEYS_ONLY")),
-           no_encryption=dict(SSESpecification=dict(SSEType="KMS")))
+           no_encryption=dict(SSESpecification=dict(Enabled=False, SSEType="KMS")))
     def test_an_update_that_changes_nothing(self, change):
         table = indexed_table(index("by_kind", "kind", **units(3, 4)), **units(1, 2))
         before = settled(table)

@@ -69,7 +69,7 @@ TEST_F(AbandonedCalls, DoNotRunOnEitherPortOfALoneNode) {
 using Bundles = SdkTest;
 
 TEST_F(Bundles, EachWriteCountsOnceWhereverTheAnswerIsCut) {
-  Begin(Roomy(1, 3), /*runs_repeated_ids=*/true);
+  Begin(Roomy(1, 3), Rule::kRun);
   std::map<size_t, int> cuts;  // By the number of lost answers.
   size_t cut_bytes = 0;
   for (; !cuts.contains(0); ++cut_bytes) {
@@ -114,31 +114,40 @@ TEST_F(Cancellations, AreNotClaimedForACommittedTokenWhoseTableHasOtherKeysNow) 
 
 using RepeatedIds = SdkTest;
 
-TEST_F(RepeatedIds, AreToldForATransactionWithoutAToken) {
+TEST_F(RepeatedIds, OfATransactionWithoutATokenAreResendsOrRefused) {
   Begin(Roomy(1));
-  const SdkTry call{"TransactWriteItems",
-                    R"({"TransactItems":[{"Update":)" + NewIncrement("counter").body + "}]}", 7};
-  for (const int attempt : {1, 2}) EXPECT_EQ(Call(1, call, attempt).status, 200);
-  EXPECT_EQ(cluster().WarningsOf(1), "");
-  EXPECT_EQ(Call(1, call).status, 200);
-  EXPECT_THAT(cluster().WarningsOf(1), HasSubstr("gateway.repeated_ids"));
-  Begin(Roomy(1), /*runs_repeated_ids=*/true);
+  SdkTry call{"TransactWriteItems",
+              R"({"TransactItems":[{"Update":)" + NewIncrement("counter").body + "}]}", 7};
+  for (const int attempt : {1, 2, 1}) {
+    ++call.signed_s;
+    EXPECT_EQ(Call(1, call, attempt).status, 200);
+  }
+  EXPECT_EQ(Count("counter"), 1);
+  Begin(Roomy(1), Rule::kRun);
   EXPECT_EQ(Call(1, call).status, 200);
   EXPECT_EQ(Call(1, call).exception, "ValidationException");
 }
 
-TEST_F(RepeatedIds, CountOnceAndWarnByDefault) {
+TEST_F(RepeatedIds, RunOnceForEachTimeOfSigning) {
   Begin(Roomy(1));
-  const SdkTry call = NewIncrement("counter");
+  SdkTry call = NewIncrement("counter");
   for (const int attempt : {1, 2, 0, 0}) EXPECT_EQ(Call(1, call, attempt).status, 200);
-  EXPECT_EQ(cluster().WarningsOf(1), "");
-  EXPECT_EQ(Call(1, call).status, 200);
+  for (const int second : {0, 1, 2, 1, 0, 2}) {
+    call.signed_s = second;
+    for (size_t node = 0; node < 3; ++node) EXPECT_EQ(Call(node, call).status, 200);
+  }
+  EXPECT_EQ(Count("counter"), 3);
+}
+
+TEST_F(RepeatedIds, CountOnceIfTheOperatorSaysSo) {
+  Begin(Roomy(1), Rule::kAnswer);
+  SdkTry call = NewIncrement("counter");
+  for (; call.signed_s < 3; ++call.signed_s) EXPECT_EQ(Call(1, call).status, 200);
   EXPECT_EQ(Count("counter"), 1);
-  EXPECT_THAT(cluster().WarningsOf(1), HasSubstr("gateway.repeated_ids"));
 }
 
 TEST_F(RepeatedIds, RunAnewAcrossRestartsAndGenerations) {
-  Begin(Roomy(1), /*runs_repeated_ids=*/true);
+  Begin(Roomy(1), Rule::kRun);
   const SdkTry call = NewIncrement("counter");
   for (size_t node = 0; node < 3; ++node) {
     EXPECT_EQ(Call(node, call).status, 200);
@@ -154,7 +163,7 @@ TEST_F(RepeatedIds, RunAnewAcrossRestartsAndGenerations) {
 }
 
 TEST_F(RepeatedIds, AFirstAttemptAfterItsRetryIsNoNewCall) {
-  Begin(Roomy(1), /*runs_repeated_ids=*/true);
+  Begin(Roomy(1), Rule::kRun);
   const SdkTry call = NewIncrement("counter");
   for (const int attempt : {2, 1, 3}) EXPECT_EQ(Call(attempt - 1, call, attempt).status, 200);
   EXPECT_EQ(Count("counter"), 1);
@@ -163,7 +172,7 @@ TEST_F(RepeatedIds, AFirstAttemptAfterItsRetryIsNoNewCall) {
 }
 
 TEST_F(RepeatedIds, ARetryFindsItsAnswerAcrossTheUpgrade) {
-  Begin(AtVersion(partition::kNonceVersion - 1, Roomy(1)), /*runs_repeated_ids=*/true);
+  Begin(AtVersion(partition::kNonceVersion - 1, Roomy(1)), Rule::kRun);
   const SdkTry call = NewIncrement("counter");
   EXPECT_EQ(Call(0, call).status, 200);
   for (size_t node = 0; node < 3; ++node) cluster().Upgrade(node);

@@ -11,10 +11,12 @@ namespace fastpath::sim {
 
 class SdkTest : public ScriptedTest {
  protected:
-  void Begin(const Scenario& scenario, bool runs_repeated_ids = false) {
+  using Rule = node::gateway::RepeatedIds;
+
+  void Begin(const Scenario& scenario, Rule repeated_ids = Rule::kRunIfSignedAnew) {
     gateways_.reset();
     StartCluster(scenario);
-    gateways_.emplace(&cluster(), runs_repeated_ids);
+    gateways_.emplace(&cluster(), repeated_ids);
     RunFor(8 * kSecond);
   }
 

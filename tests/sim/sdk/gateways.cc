@@ -80,7 +80,7 @@ SdkTry SdkPayment(const std::string& table, const std::string& key, const std::s
 }
 
 struct SimGateways::OfNode {
-  OfNode(node::Node& node, const node::Ports& ports, bool runs_repeated_ids)
+  OfNode(node::Node& node, const node::Ports& ports, node::gateway::RepeatedIds repeated_ids)
       : health(node.health()),
         clock(ports.clock),
         random(ports.random),
@@ -90,11 +90,8 @@ struct SimGateways::OfNode {
                  .keys = std::nullopt,
                  .boot = node.transport().boot(),
                  .own_node = node.identity().node,
-                 .runs_repeated_ids = runs_repeated_ids,
-                 .repeated_id =
-                     [&node, runs_repeated_ids](const std::string& key) {
-                       node.repeated_ids().Note(key, runs_repeated_ids);
-                     },
+                 .repeated_ids = [repeated_ids] { return repeated_ids; },
+                 .repeated_id = [&node](const std::string&) { node.CountRepeatedId(); },
                  .probed = std::bind_front(&node::Health::Probed, &health)},
                 {&clock, &random, &executor, &dialer}) {
     health.AwaitGateway();
@@ -110,9 +107,10 @@ struct SimGateways::OfNode {
   node::gateway::Gateway gateway;
 };
 
-SimGateways::SimGateways(SimCluster* cluster, bool runs_repeated_ids) : cluster_(cluster) {
+SimGateways::SimGateways(SimCluster* cluster, node::gateway::RepeatedIds repeated_ids)
+    : cluster_(cluster) {
   cluster->Accompany([=, this](size_t number, node::Node& node, const node::Ports& ports) {
-    auto made = std::make_shared<OfNode>(node, ports, runs_repeated_ids);
+    auto made = std::make_shared<OfNode>(node, ports, repeated_ids);
     nodes_[number] = made;
     return made;
   });
@@ -122,11 +120,14 @@ SimGateways::Response SimGateways::Send(size_t node, const SdkTry& sent) {
   auto response = std::make_shared<Response::element_type>();
   const std::shared_ptr<OfNode> running = nodes_[node].lock();
   if (running == nullptr) return response;
-  node::gateway::HttpRequest request{"POST",
-                                     "/",
-                                     {{"x-amz-target", "DynamoDB_20120810." + sent.operation},
-                                      {"amz-sdk-invocation-id", absl::StrCat(sent.invocation)}},
-                                     sent.body};
+  node::gateway::HttpRequest request{
+      "POST",
+      "/",
+      {{"x-amz-target", "DynamoDB_20120810." + sent.operation},
+       {"x-amz-date",
+        absl::StrCat("20270101T0000", absl::Dec(sent.signed_s, absl::kZeroPad2), "Z")},
+       {"amz-sdk-invocation-id", absl::StrCat(sent.invocation)}},
+      sent.body};
   if (sent.attempt != 0)
     request.headers.emplace_back("amz-sdk-request", absl::StrCat("attempt=", sent.attempt));
   running->executor.Post([weak = nodes_[node], request, response] {

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "node/gateway/gateway.h"
 #include "node/gateway/http/http.h"
 #include "tests/sim/sim_cluster.h"
 
@@ -19,7 +20,8 @@ struct SdkTry {
   std::string operation;
   std::string body;
   uint64_t invocation = 0;
-  int attempt = 1;  // 0: the SDK does not count.
+  int attempt = 1;   // 0: the SDK does not count.
+  int signed_s = 0;  // The second in which a single request is signed.
 };
 
 // These add 1 to the attribute n. The payment does so for `key` and for `key` + "'". It is
@@ -33,7 +35,7 @@ class SimGateways {
   // It stays empty if the node is down, or dies.
   using Response = std::shared_ptr<std::optional<node::gateway::HttpResponse>>;
 
-  SimGateways(SimCluster* cluster, bool runs_repeated_ids);
+  SimGateways(SimCluster* cluster, node::gateway::RepeatedIds repeated_ids);
   ~SimGateways() { cluster_->Accompany(nullptr); }
   SimGateways(const SimGateways&) = delete;
   SimGateways& operator=(const SimGateways&) = delete;

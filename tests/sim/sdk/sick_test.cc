@@ -343,7 +343,7 @@ TEST_F(SickNodes, ADistantNodeIsNotSlow) {
   Prepare(Roomy(1, 6));
   fabric().Slow(cluster().host(2), 75'000);
   sim::StartCluster(simulation());
-  gateways_.emplace(&cluster(), false);
+  gateways_.emplace(&cluster(), Rule::kRunIfSignedAnew);
   RunFor(kPatience);
   ExpectCalm(20);
 }

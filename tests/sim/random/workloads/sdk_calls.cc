@@ -14,7 +14,7 @@ class SdkCalls final : public Workload {
 
   void SetUp() override {
     Create(kind().name);
-    gateways_.emplace(&cluster(), /*runs_repeated_ids=*/true);
+    gateways_.emplace(&cluster(), node::gateway::RepeatedIds::kRun);
     if (!random_.OneIn(3) || stage_.programs.back() < partition::kBudgetVersion) return;
     Change(kind().name, "throughput { provisioned: true read_units: 1000 write_units: 15 }");
     Change(kind().name, "enforce: true");
