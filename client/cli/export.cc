@@ -127,8 +127,14 @@ class Exporter {
   }
 
   Exit WriteItem(const Item& item) {
-    const absl::Status written =
-        csv_ ? csv_->Add(item) : WriteLine(JsonWriter().Item(item, context_.dialect()).Take());
+    const auto text = [&](Dialect dialect) { return JsonWriter().Item(item, dialect).Take(); };
+    if (!csv_ && context_.output_dialect() != context_.dialect() &&
+        text(context_.output_dialect()) != text(context_.dialect())) {
+      progress_.Clear();
+      PrintError("an item has bytes or a set, which --json cannot give back: use --typed");
+      return kRefused;
+    }
+    const absl::Status written = csv_ ? csv_->Add(item) : WriteLine(text(context_.dialect()));
     if (!written.ok()) return WriteFailed(written);
     ++items_;
     return kOk;

@@ -42,6 +42,7 @@ class RoundTrips(Shop):
                 self.assertEqual(self.copy("packed.gz"), self.contents())
         self.assertTrue((self.here / "all.csv").read_text().startswith("id:S,"))
         self.do("export T all.json.gz", "gzip", code=2)
+        self.do("--json export T strict.json", "use --typed", code=1)
 
     def test_sets_and_bytes_are_printed_and_read(self):
         self.fill([{"id": {"B": "AP8="}, **ALL_TYPES}], "--partition-key id:B --stream both")
