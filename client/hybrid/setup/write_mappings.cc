@@ -131,8 +131,8 @@ class Writer {
       return std::ranges::find(table.columns, name, &TableInfo::Column::name)->never_repeats;
     };
     text_ += std::ranges::all_of(table.primary_key, is_generated)
-                 ? "keys_reused = false  # The database generates the keys. Set true if a deleted "
-                   "row's key can come back.\n"
+                 ? "# The database generates the keys. If a deleted row's key can come back, add "
+                   "keys_reused = true.\n"
                  : "keys_reused = true  # Set false if a deleted row's key never comes back.\n";
   }
 

@@ -91,9 +91,9 @@ class FirstDayTest(unittest.TestCase):
                  + "".join(f"CREATE TABLE t{n} ({columns});" for n, columns in enumerate(generated + chosen)))
         made = run("init", url())
         self.assertEqual(made.returncode, 0, made.stderr)
-        reused = {each["from"]: each["keys_reused"] for each in tomllib.loads(made.stdout)["mapping"]}
+        reused = {each["from"]: each.get("keys_reused") for each in tomllib.loads(made.stdout)["mapping"]}
         for n, columns in enumerate(generated + chosen):
-            self.assertEqual(reused[f"public.t{n}"], columns in chosen, columns)
+            self.assertEqual(reused[f"public.t{n}"], columns in chosen or None, columns)
 
     def test_init_leaves_out_unsafe_tables_and_secrets(self):
         self.sql("""
