@@ -293,7 +293,6 @@ void TakeDefaults(const toml::table& block, Mapping& mapping) {
   defaulted.seed_drafts = take("seed_drafts", true, mapping.seed_drafts);
   defaulted.delete_ends_drafts =
       take("delete_ends_drafts", mapping.seed_drafts, mapping.delete_ends_drafts);
-  defaulted.leave_secrets = take("leave_secrets", true, mapping.leave_secrets);
 }
 
 // Checks that need the whole block.
@@ -354,7 +353,8 @@ absl::StatusOr<Mapping> ReadMappingBlock(const TomlFile& file, const toml::table
        {"key", Key(file, mapping.key), "key = { id = \"{id}\" }"},
        {"attributes", Attributes(file, mapping.attributes)},
        {"leave", file.Texts(mapping.leave)},
-       {"leave_secrets", file.Flag(mapping.leave_secrets)},
+       {"leave_secrets",
+        [&](const toml::node& node) { return file.Flag(mapping.leave_secrets.emplace())(node); }},
        {"as", Forms(file, mapping.as)},
        {"ttl", Ttl(file, mapping)},
        {"write_behind", Attributes(file, drafts)},

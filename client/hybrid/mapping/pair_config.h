@@ -50,7 +50,6 @@ struct Defaulted {
   bool fresh = false;
   bool seed_drafts = false;
   bool delete_ends_drafts = false;
-  bool leave_secrets = false;
 };
 
 struct Mapping {
@@ -89,8 +88,9 @@ struct Mapping {
   // Consistent reads of its table see all commits. The mappings of a table agree in this.
   bool fresh = false;
   std::string pair;  // The name of the file's slot.
-  // Columns that are named like secrets stay out, unless the mapping names them.
-  bool leave_secrets = false;
+  // Whether columns that are named like secrets stay out, unless the mapping names them. If it is
+  // not set, they do, but for those that a query names.
+  std::optional<bool> leave_secrets = {};
   bool shared_table = false;  // Other pairs may write its table, with other keys.
   Defaulted defaulted = {};
   // Not from the file: the columns of `leave` that were dropped, with the numbers that they had.

@@ -57,9 +57,9 @@ bool IsLeftAsSecret(const Mapping& mapping, const Column& column, const TypeTabl
   const bool named = std::ranges::any_of(mapping.key, in_key) ||
                      std::ranges::count(mapping.as, column.name, &AttributeRule::column) > 0 ||
                      (mapping.ttl && mapping.ttl->attribute == column.name) ||
-                     (mapping.query && mapping.defaulted.leave_secrets &&
+                     (mapping.query && !mapping.leave_secrets.has_value() &&
                       !mapping.query->MayComeFromStar(column.name));
-  return mapping.leave_secrets && !named && LooksSecret(column, types);
+  return mapping.leave_secrets.value_or(true) && !named && LooksSecret(column, types);
 }
 
 }  // namespace fastpath::hybrid

@@ -275,7 +275,7 @@ Fingerprint FingerprintOf(const Proof& proof, uint32_t timeline) {
   facts["items"] = FactOfItems(mapping);
   facts["off"] = absl::StrJoin(SettingsOff(mapping), " ");
   const Names& secrets = proof.rules->left_secrets();
-  if (mapping.query && mapping.defaulted.leave_secrets && !secrets.empty())
+  if (mapping.query && !mapping.leave_secrets.has_value() && !secrets.empty())
     facts["secrets"] = Hashed(absl::StrJoin(secrets, "\n"));
   if (mapping.EndsDrafts()) AddDraftFacts(proof, facts);
   NoteLeftColumns(mapping, proof.catalogue.families.front(), made);

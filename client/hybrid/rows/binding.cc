@@ -88,7 +88,7 @@ std::string Shape(const Mapping& mapping, const Relation& relation) {
   if (mapping.ttl) AddRule(text, *mapping.ttl);
   if (!mapping.exists.empty()) Add(text, "exists " + mapping.exists);
   // The default leaves the hash as it is. A fingerprint has the columns that stay out by it.
-  if (mapping.leave_secrets && !mapping.defaulted.leave_secrets) Add(text, "no secrets");
+  if (mapping.leave_secrets.value_or(false)) Add(text, "no secrets");
   if (mapping.Seeds()) {
     Add(text, "seeds");
     for (const AttributeRule& rule : mapping.write_behind) AddRule(text, rule);

@@ -32,7 +32,7 @@ struct SafeSetting {
   const char* advice;  // What `false` risks, and the way to `true`.
 };
 
-constexpr std::array<SafeSetting, 5> kSafeSettings = {{
+constexpr std::array<SafeSetting, 4> kSafeSettings = {{
     {"protect", &Mapping::protect, &Defaulted::protect, false,
      "A program's write of a mapped attribute vanishes at the row's next change. Before true, stop "
      "such writes. Afterwards run `fastpath-pair verify --repair`."},
@@ -45,8 +45,6 @@ constexpr std::array<SafeSetting, 5> kSafeSettings = {{
     {"delete_ends_drafts", &Mapping::delete_ends_drafts, &Defaulted::delete_ends_drafts, true,
      "A deleted row's draft overwrites the next row of its key. Before true, discard the drafts "
      "of deleted rows that `fastpath-pair owed` lists. It needs seed_drafts = true."},
-    {"leave_secrets", &Mapping::leave_secrets, &Defaulted::leave_secrets, false,
-     "Every reader of the items gets the secrets. Before true, stop reading them from Fastpath."},
 }};
 
 // What Fastpath has of one mapping.
@@ -213,14 +211,16 @@ class Chooser {
     for (const SafeSetting& setting : kSafeSettings) {
       if (!(mapping.defaulted.*setting.defaulted) || !Has(off, setting.name)) continue;
       if (setting.of_drafts && mapping.write_behind.empty()) continue;
-      std::string line = absl::StrCat(setting.name, " = false  # ", setting.advice);
-      if (setting.value == &Mapping::leave_secrets) {
-        const Names secrets = CopiedSecrets(mapping, *past.record);
-        if (secrets.empty()) continue;
-        absl::StrAppend(&line, " They are: ", Printable(absl::StrJoin(secrets, ", ")));
-      }
       named.emplace_back(setting.name);
-      lines.push_back(std::move(line));
+      lines.push_back(absl::StrCat(setting.name, " = false  # ", setting.advice));
+    }
+    const bool would_leave = !mapping.leave_secrets.has_value() && Has(off, "leave_secrets");
+    const Names secrets = would_leave ? CopiedSecrets(mapping, *past.record) : Names();
+    if (!secrets.empty()) {
+      named.emplace_back("leave_secrets");
+      lines.push_back(absl::StrCat("leave_secrets = false  # Every reader of the items gets ",
+                                   Printable(absl::StrJoin(secrets, ", ")),
+                                   ". Before true, stop reading that from Fastpath."));
     }
     Add(mapping,
         "runs without settings that are on by default, and a default never switches a running "
@@ -285,7 +285,7 @@ class Chooser {
 
   // No column can be left out of such a value.
   void JudgeEmbeddedRows(const Mapping& mapping, const MappingPast& past) {
-    if (!mapping.query || !mapping.defaulted.leave_secrets) return;
+    if (!mapping.query || mapping.leave_secrets.has_value()) return;
     if (past.record && past.record->fingerprint.facts.contains("off")) return;
     Names secrets;
     for (const QueryTable& table : mapping.query->tables) {
@@ -390,6 +390,7 @@ std::vector<std::string> SettingsOff(const Mapping& mapping) {
     if (!(mapping.*setting.value) && !(setting.of_drafts && mapping.write_behind.empty()))
       off.emplace_back(setting.name);
   }
+  if (!mapping.leave_secrets.value_or(true)) off.emplace_back("leave_secrets");
   return off;
 }
 

@@ -285,7 +285,7 @@ std::string SettingsAfter(const std::string& lines) {
   const Mapping mapping = Parse(kWhole + lines).mappings.at(1);
   std::string on;
   for (const bool flag : {mapping.protect, mapping.fresh, mapping.seed_drafts,
-                          mapping.delete_ends_drafts, mapping.leave_secrets})
+                          mapping.delete_ends_drafts, mapping.leave_secrets.value_or(true)})
     on += flag ? '1' : '0';
   return on;
 }
