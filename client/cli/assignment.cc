@@ -52,7 +52,7 @@ std::optional<Value> ValueOfAssignment(const Context& context, std::string_view 
   const std::string what = absl::StrCat(std::string(option), " ", path);
   absl::StatusOr<Value> value = formats::JsonParser().ParseValue(text, context.dialect());
   if (value.ok()) {
-    if (!Passes(CheckNotTyped(context, what, *value))) return std::nullopt;
+    if (!Passes(CheckNotTyped(context, what, *value, text))) return std::nullopt;
     return *std::move(value);
   }
   const std::string word(formats::WithoutBlanks(text));

@@ -122,7 +122,7 @@ bool AddBatchWrite(Context& context, std::string_view rest, WriteBatch& batch, E
     PrintError(std::string(item.status().message()));
     return false;
   }
-  if (!Passes(CheckNotTyped(context, "the item", *item))) return false;
+  if (!Passes(CheckNotTyped(context, "the item", *item, rest))) return false;
   if (const Exit expiry = CheckExpiry(context, table, *item); expiry != kOk) {
     exit = expiry;
     return false;

@@ -19,9 +19,9 @@
 #include "client/cli/backup/commands.h"
 #include "client/cli/backup/parts.h"
 #include "client/cli/commands.h"
+#include "client/cli/earlier_export.h"
 #include "client/cli/item_output.h"
 #include "client/cli/progress.h"
-#include "client/cli/replaced_file.h"
 #include "client/cli/storage.h"
 #include "client/walk/blocking_walk.h"
 #include "partition/model/codec.h"
@@ -127,14 +127,14 @@ class Exporter {
   }
 
   Exit WriteItem(const Item& item) {
-    const auto text = [&](Dialect dialect) { return JsonWriter().Item(item, dialect).Take(); };
+    const std::string line = csv_ ? "" : JsonWriter().Item(item, context_.dialect()).Take();
     if (!csv_ && context_.output_dialect() != context_.dialect() &&
-        text(context_.output_dialect()) != text(context_.dialect())) {
+        !formats::JsonParser().ParseItem(line, Dialect::kPlain).ok()) {
       progress_.Clear();
       PrintError("an item has bytes or a set, which --json cannot give back: use --typed");
       return kRefused;
     }
-    const absl::Status written = csv_ ? csv_->Add(item) : WriteLine(text(context_.dialect()));
+    const absl::Status written = csv_ ? csv_->Add(item) : WriteLine(line);
     if (!written.ok()) return WriteFailed(written);
     ++items_;
     return kOk;
@@ -236,8 +236,9 @@ Exit Export(Context& context, const ExportArguments& arguments) {
     PrintError("--format csv cannot be combined with --at");
     return kUsage;
   }
+  std::string mark;
   if (const Exit may =
-          CheckExportMayReplace(context, arguments.file, arguments.table, arguments.past);
+          CheckExportMayReplace(context, arguments.file, arguments.table, arguments.past, mark);
       may != kOk)
     return may;
   if (backup::IsS3Name(arguments.file)) return ExportToObject(context, arguments);
@@ -260,6 +261,7 @@ Exit Export(Context& context, const ExportArguments& arguments) {
     return kRefused;
   }
   Exit exit = Exporter(context, arguments, OutputTo(file)).Run();
+  if (named && exit == kOk) MarkExport(fileno(file), mark);
   bool written = !named || exit != kOk || fsync(fileno(file)) == 0;
   written = std::fclose(file) == 0 && written;
   if (named && written && exit == kOk) written = std::rename(path.c_str(), target.c_str()) == 0;
@@ -279,9 +281,10 @@ void AddExport(CLI::App& app, Context& context, Exit& exit) {
       "export", "Write a table's items as JSON lines, CSV, or DynamoDB's export");
   command->add_option("table", arguments->table, "The table")->required();
   command
-      ->add_option("file", arguments->file,
-                   "A new file or an earlier export, or a folder; also s3://BUCKET/KEY; - for "
-                   "standard output")
+      ->add_option(
+          "file", arguments->file,
+          "A new file or an earlier export of this table, or a folder; also s3://BUCKET/KEY; - for "
+          "standard output")
       ->capture_default_str();
   command
       ->add_option(

@@ -1,5 +1,7 @@
 #include "client/cli/expressions.h"
 
+#include <algorithm>
+
 #include "absl/strings/str_cat.h"
 #include "client/cli/assignment.h"
 #include "client/cli/surprises.h"
@@ -21,7 +23,7 @@ std::optional<Placeholders> ParsePlaceholders(const Context& context,
                                               const ExpressionArguments& arguments) {
   const std::optional<Item> names = ParseObject("--names", arguments.names, Dialect::kPlain);
   const std::optional<Item> values = ParseObject("--values", arguments.values, context.dialect());
-  if (!names || !values || !Passes(CheckNotTyped(context, "--values", *values)))
+  if (!names || !values || !Passes(CheckNotTyped(context, "--values", *values, arguments.values)))
     return std::nullopt;
   Names name_of;
   for (const auto& [placeholder, name] : *names) {
@@ -36,11 +38,18 @@ std::optional<Placeholders> ParsePlaceholders(const Context& context,
   return Placeholders(name_of, value_of);
 }
 
+// Other mistakes only make the condition fail.
+bool MayHoldByMistake(const api::Condition& condition) {
+  return std::ranges::any_of(ValueTestsOf(condition), &ValueTest::excludes) ||
+         std::ranges::any_of(TestsOf(condition),
+                             [](const api::Condition* test) { return ComparesNames(*test); });
+}
+
 // --if-exists, --if-not-exists, every --if and --condition, all together.
 std::optional<Condition> BuildCondition(Context& context, const std::string& table,
                                         const ExpressionArguments& arguments,
-                                        Placeholders& placeholders,
-                                        std::vector<api::Condition>& negated, Exit& exit) {
+                                        Placeholders& placeholders, CheckedTests& checked,
+                                        Exit& exit) {
   Condition all;
   if (arguments.if_exists || arguments.if_not_exists) {
     std::optional<api::Table> described = Describe(context, table, exit);
@@ -52,11 +61,13 @@ std::optional<Condition> BuildCondition(Context& context, const std::string& tab
   for (const std::string& text : arguments.conditions) {
     std::optional<Condition> test = ParseTest(context, "--if", text);
     if (!test) return std::nullopt;
-    if (test->proto().comparison().op() == api::NE) negated.push_back(test->proto());
+    if (test->proto().comparison().op() == api::NE) checked.short_tests.push_back(test->proto());
     all = all && *test;
   }
   if (!arguments.condition.empty()) {
-    all = all && Condition::Parse(arguments.condition, placeholders);
+    const Condition parsed = Condition::Parse(arguments.condition, placeholders);
+    if (MayHoldByMistake(parsed.proto())) checked.expression = parsed.proto();
+    all = all && parsed;
   }
   return all;
 }
@@ -180,14 +191,15 @@ std::optional<KeyCondition> ParseRead(const Context& context, const api::Table& 
   for (const std::string& text : arguments.conditions) {
     std::optional<Condition> test = ParseTest(context, "--filter", text);
     if (!test) return std::nullopt;
-    expressions.short_tests.push_back(test->proto());
+    expressions.checked.short_tests.push_back(test->proto());
     expressions.condition = std::move(expressions.condition) && *test;
   }
   if (!arguments.condition.empty()) {
     const api::Table keys = index != nullptr ? KeysOfIndex(*index) : table;
-    expressions.condition =
-        std::move(expressions.condition) &&
+    const Condition parsed =
         Condition::ParseFilter(arguments.condition, *placeholders, query ? &keys : nullptr);
+    expressions.checked.expression = parsed.proto();
+    expressions.condition = std::move(expressions.condition) && parsed;
   }
   expressions.projection = BuildProjection(arguments, *placeholders);
   const absl::Status status = key.ok() ? Check(expressions, *placeholders) : key.status();
@@ -201,14 +213,14 @@ std::optional<Expressions> ParseExpressions(Context& context, const std::string&
   exit = kUsage;
   std::optional<Placeholders> placeholders = ParsePlaceholders(context, arguments);
   if (!placeholders) return std::nullopt;
-  std::vector<api::Condition> negated;
+  CheckedTests checked;
   std::optional<Condition> condition =
-      BuildCondition(context, table, arguments, *placeholders, negated, exit);
+      BuildCondition(context, table, arguments, *placeholders, checked, exit);
   if (!condition) return std::nullopt;
   std::optional<Update> update = BuildUpdate(context, table, arguments, *placeholders, exit);
   if (!update) return std::nullopt;
   Expressions expressions{*std::move(condition), *std::move(update),
-                          BuildProjection(arguments, *placeholders), std::move(negated)};
+                          BuildProjection(arguments, *placeholders), std::move(checked)};
   const absl::Status status = Check(expressions, *placeholders);
   if (!status.ok()) {
     PrintError(std::string(status.message()));

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "client/cli/context.h"
+#include "client/cli/where_check.h"
 
 namespace fastpath::client::cli {
 
@@ -32,8 +33,7 @@ struct Expressions {
   Condition condition;  // All given conditions, joined by AND.
   Update update;
   std::vector<Path> projection;
-  // The tests of --filter, and the negated ones of --if. They are checked like those of --where.
-  std::vector<api::Condition> short_tests;
+  CheckedTests checked;
 };
 // Asks the cluster for the table if it needs the names of the keys. On an error, prints it,
 // sets `exit` and returns nothing.

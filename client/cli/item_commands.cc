@@ -117,11 +117,11 @@ Exit Put(Context& context, const ItemArguments& arguments) {
     return kRefused;
   }
   Exit exit = kOk;
-  if (!Passes(CheckNotTyped(context, "the item", *item))) return kRefused;
+  if (!Passes(CheckNotTyped(context, "the item", *item, *text))) return kRefused;
   if (arguments.ttl_s > 0 && !SetExpiry(context, arguments, *item, exit)) return exit;
   std::optional<Expressions> parsed = ParseForOneItem(context, arguments, exit);
   if (!parsed) return exit;
-  if (!CheckWhereOfPut(context, arguments.table, *item, arguments.where, parsed->short_tests))
+  if (!CheckWhereOfPut(context, arguments.table, *item, arguments.where, parsed->checked))
     return kRefused;
   if (exit = CheckExpiry(context, arguments.table, *item); exit != kOk) return exit;
   bool old = arguments.returns == "old";
@@ -173,7 +173,7 @@ Exit Delete(Context& context, const ItemArguments& arguments) {
   if (!key) return exit;
   std::optional<Expressions> parsed = ParseForOneItem(context, arguments, exit);
   if (!parsed) return exit;
-  if (!CheckWhereOfKey(context, *key, arguments.where, parsed->short_tests)) return kRefused;
+  if (!CheckWhereOfKey(context, *key, arguments.where, parsed->checked)) return kRefused;
   bool old = arguments.returns == "old";
   return PrintWritten(
       context, context.client().Delete(*key, OptionsOf(parsed->condition, arguments)).Wait(), old);
@@ -186,7 +186,7 @@ Exit Change(Context& context, const ItemArguments& arguments) {
   if (!parsed) return exit;
   std::optional<Key> key = ReadKey(context, arguments.table, arguments.key, exit);
   if (!key) return exit;
-  if (!CheckWhereOfKey(context, *key, arguments.where, parsed->short_tests)) return kRefused;
+  if (!CheckWhereOfKey(context, *key, arguments.where, parsed->checked)) return kRefused;
   UpdateOptions options(parsed->condition);
   options.ReturnItemOnFailure(parsed->condition.present()).ReturnCapacity(arguments.capacity);
   const std::map<std::string, api::ReturnValues> names = {{"none", api::NONE},

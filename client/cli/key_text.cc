@@ -143,7 +143,7 @@ std::optional<Key> ParseJsonKey(Context& context, const std::string& table, cons
   if (object) {
     absl::StatusOr<Item> item = parser.ParseItem(text, context.dialect());
     if (item.ok()) {
-      if (!Passes(CheckNotTyped(context, "the key", *item))) return std::nullopt;
+      if (!Passes(CheckNotTyped(context, "the key", *item, text))) return std::nullopt;
       value = Value::Map(*std::move(item));
     } else {
       value = item.status();

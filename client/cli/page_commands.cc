@@ -12,7 +12,6 @@
 #include "client/cli/item_output.h"
 #include "client/cli/key_text.h"
 #include "client/cli/schema.h"
-#include "client/cli/surprises.h"
 #include "client/cli/where.h"
 #include "client/cli/where_check.h"
 #include "client/pages.h"
@@ -135,7 +134,6 @@ class Printer {
         table_(std::move(table)),
         index_(model::FindIndex(table_, arguments.index)),
         of_keys_(ConditionOf(std::move(of_keys))),
-        filter_(options.filter),
         fields_(options.projection) {
     ChooseOutput();
     for (const Path& path : fields_) unseen_.insert(path.proto().steps(0).name());
@@ -230,9 +228,6 @@ class Printer {
   }
 
   void WarnOfResult() {
-    if (scanned_ > 0 && count_ == 0 && !arguments_.condition.empty()) {
-      WarnOfComparedTypes(context_, table_.name(), filter_.proto());
-    }
     if (count_ == 0 || arguments_.count) return;
     for (const std::string& name : unseen_) {
       PrintWarning(absl::StrCat("none of these items has the attribute \"", name, "\""));
@@ -292,7 +287,6 @@ class Printer {
   const api::Table table_;
   const api::Index* const index_;
   const Condition of_keys_;
-  const Condition filter_;
   const std::vector<Path> fields_;
   std::set<std::string> unseen_;  // The attributes of `fields_` that no item had so far.
   std::optional<ColumnsOutput> columns_;
@@ -435,7 +429,7 @@ Exit Query(Context& context, const PageArguments& arguments) {
   if (!arguments.key_condition.empty()) keys = std::move(text);
   const KeyConditions queries = PlanQueries(arguments, schema, *keys, *where);
   if (!queries) return kUsage;
-  WhereCheck check(*where, expressions.short_tests);
+  WhereCheck check(*where, expressions.checked);
   Conjuncts of_keys = TakeTestsOfKeys(*where, schema);
   expressions.condition = std::move(expressions.condition) && ConditionOf(*std::move(where));
   QueryOptions options;
@@ -472,7 +466,7 @@ Exit Scan(Context& context, const PageArguments& arguments) {
   Expressions expressions;
   if (!ParseRead(context, *table, nullptr, "", /*query=*/false, arguments, expressions))
     return kUsage;
-  WhereCheck check(*where, expressions.short_tests);
+  WhereCheck check(*where, expressions.checked);
   expressions.condition = std::move(expressions.condition) && ConditionOf(*std::move(where));
   ScanOptions options;
   if (!FillOptions(context, arguments, *table, std::move(expressions), options, exit)) return exit;

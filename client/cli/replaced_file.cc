@@ -2,7 +2,6 @@
 
 #include <filesystem>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/backup/store.h"
 #include "client/cli/storage.h"
@@ -34,17 +33,6 @@ absl::StatusOr<std::string> StartOfFile(const Context& context, const std::strin
   return start;
 }
 
-bool BeginsAsExport(std::string_view start, const std::string& key) {
-  if (start.starts_with("\xef\xbb\xbf")) start.remove_prefix(3);
-  std::string line(start.substr(0, start.find('\n')));
-  if (line.starts_with("{\"")) {
-    return !line.starts_with("{\"fastpath_undo\":") &&
-           absl::StrContains(line, JsonWriter().String(key).Take() + ":");
-  }
-  line.erase(0, line.find_first_not_of("\"'"));  // The first column of CSV is the key.
-  return line.starts_with(key) && (line == key || absl::StrContains("\",:\r", line[key.size()]));
-}
-
 }  // namespace
 
 bool MayReplace(const Context& context, const std::string& path, WhyFileStays why_it_stays) {
@@ -57,20 +45,6 @@ bool MayReplace(const Context& context, const std::string& path, WhyFileStays wh
   PrintError(absl::StrCat("nothing was done: ", path, " ", why,
                           ". Name another file, or first remove this one"));
   return false;
-}
-
-Exit CheckExportMayReplace(Context& context, const std::string& path, const std::string& table,
-                           const std::optional<ChosenPast>& past) {
-  if (path == "-" || path.ends_with('/')) return kOk;
-  Exit exit = kOk;
-  const std::optional<api::Table> keys =
-      past ? past->archives.front().table() : Describe(context, table, exit);
-  if (!keys) return exit;
-  const auto why_it_stays = [&](std::string_view start) {
-    const bool earlier = BeginsAsExport(start, keys->partition_key().name());
-    return earlier ? "" : "exists, and is no export of " + table;
-  };
-  return MayReplace(context, path, why_it_stays) ? kOk : kRefused;
 }
 
 }  // namespace fastpath::client::cli

@@ -2,12 +2,10 @@
 // of something. For the main thread.
 #pragma once
 
-#include <optional>
 #include <string>
 #include <string_view>
 
 #include "absl/functional/function_ref.h"
-#include "client/cli/backup/parts.h"
 #include "client/cli/context.h"
 
 namespace fastpath::client::cli {
@@ -18,9 +16,5 @@ using WhyFileStays = absl::FunctionRef<std::string(std::string_view start)>;
 // `path` may be in S3. A file may also be replaced if it is missing or empty, or a pipe or device.
 // Otherwise this prints an error.
 bool MayReplace(const Context& context, const std::string& path, WhyFileStays why_it_stays);
-
-// An export may replace an earlier one that has the same partition key.
-Exit CheckExportMayReplace(Context& context, const std::string& path, const std::string& table,
-                           const std::optional<ChosenPast>& past);
 
 }  // namespace fastpath::client::cli

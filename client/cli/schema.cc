@@ -230,7 +230,8 @@ std::optional<Key> ParseIndexStart(const Context& context, const api::Table& tab
   for (const api::KeyAttribute* key : model::KeySchema(index).All()) names.insert(key->name());
   names.erase("");
   absl::StatusOr<Item> item = formats::JsonParser().ParseItem(text, context.dialect());
-  if (item.ok() && !Passes(CheckNotTyped(context, "--start-after", *item))) return std::nullopt;
+  if (item.ok() && !Passes(CheckNotTyped(context, "--start-after", *item, text)))
+    return std::nullopt;
   const bool marked = item.ok() && model::TakeScanMark(*item);
   const auto given = [&](const std::string& name) { return item->Find(name) != nullptr; };
   if (!item.ok() || item->size() != names.size() ||

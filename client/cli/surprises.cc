@@ -11,9 +11,9 @@
 #include "absl/strings/str_cat.h"
 #include "client/cli/assignment.h"
 #include "client/cli/where.h"
+#include "client/formats/json_form.h"
 #include "client/usage/usage.h"
 #include "partition/expression/path.h"
-#include "partition/expression/rules.h"
 #include "partition/model/codec.h"
 #include "partition/model/expiry.h"
 #include "partition/model/text_list.h"
@@ -23,7 +23,6 @@ namespace {
 
 constexpr uint32_t kSampledItems = 20;
 constexpr Milliseconds kSampleDeadline(1000);
-constexpr size_t kSampledPathsLimit = 3;
 
 // Each of these returns advice on a doubtful value of an option, or "".
 using Doubt = std::string (*)(const std::string& option, const std::string& value);
@@ -220,15 +219,6 @@ void CheckEncrypts(const CLI::App& app, const CLI::App& family, const Context& c
   }
 }
 
-bool HasTypedForm(const Value& value) {
-  if (!value.is(model::Type::kMap) || value.map().size() != 1 ||
-      !expression::IsTypeName(value.map().begin()->first)) {
-    return false;
-  }
-  const std::string text = JsonWriter().Value(value, Dialect::kPlain).Take();
-  return formats::JsonParser().ParseValue(text, Dialect::kTyped).ok();
-}
-
 Exit CheckExpiryValue(const api::Table& table, const Value& value) {
   constexpr int64_t kYear2001_ms = 1'000'000'000'000;
   const uint64_t now_s = NowSeconds();
@@ -244,14 +234,6 @@ Exit CheckExpiryValue(const api::Table& table, const Value& value) {
       ". The TTL attribute is a number of seconds since 1970, and now is ", now_s);
   expires ? PrintWarning(text) : PrintError(text + ". For no expiry, give 0 or leave it out");
   return expires ? kOk : kRefused;
-}
-
-// Whether a person may have meant the other of 5 and "5", or of true and "true".
-bool HasTwin(const Value& value) {
-  if (!value.is(model::Type::kString)) {
-    return value.is(model::Type::kNumber) || value.is(model::Type::kBool);
-  }
-  return model::Number::Parse(value.text()).ok() || IsOneOf(value.text(), {"true", "false"});
 }
 
 std::vector<Item> FirstItemsOf(Context& context, const std::string& table) {
@@ -272,19 +254,22 @@ void CheckMeanings(const CLI::App& app, const Context& context) {
   CheckEncrypts(app, family, context);
 }
 
-absl::Status CheckNotTyped(const Context& context, std::string_view what, const Value& value) {
-  if (context.typed || !HasTypedForm(value)) return absl::OkStatus();
-  const std::string member(value.map().begin()->first);
+absl::Status CheckNotTyped(const Context& context, std::string_view what, const Value& value,
+                           std::string_view text) {
+  const std::string member = context.typed ? "" : formats::TypedLookalikeIn(value, text);
+  if (member.empty()) return absl::OkStatus();
   return absl::InvalidArgumentError(
-      absl::StrCat(std::string(what), " would be a map with the member \"", member,
-                   "\". For DynamoDB's JSON, add --typed. With it, such a map is {\"M\":{\"",
-                   member, "\":...}}"));
+      absl::StrCat(std::string(what), " would have a map with the member \"", member,
+                   "\". For DynamoDB's JSON, add --typed. For such a map, write {",
+                   formats::NameOfMapOnPurpose(member), ":...}"));
 }
 
-absl::Status CheckNotTyped(const Context& context, std::string_view what, const Item& item) {
+absl::Status CheckNotTyped(const Context& context, std::string_view what, const Item& item,
+                           std::string_view text) {
   for (const auto& [name, value] : item) {
-    if (context.typed || !HasTypedForm(value)) continue;
-    return CheckNotTyped(context, absl::StrCat(std::string(what), ": \"", name, "\""), value);
+    absl::Status plain =
+        CheckNotTyped(context, absl::StrCat(std::string(what), ": \"", name, "\""), value, text);
+    if (!plain.ok()) return plain;
   }
   return absl::OkStatus();
 }
@@ -324,21 +309,6 @@ std::string OtherTypeOf(Context& context, const std::string& table, const api::P
   return absl::StrCat(DottedPath(path), " has the type ",
                       std::string(model::TypeName(*types.begin())), " in the first items, not ",
                       std::string(model::TypeName(wanted)));
-}
-
-void WarnOfComparedTypes(Context& context, const std::string& table, const api::Condition& filter) {
-  size_t sampled = 0;
-  for (const api::Condition* test : TestsOf(filter)) {
-    const api::Operand* left = &test->comparison().left();
-    const api::Operand* right = &test->comparison().right();
-    if (test->has_between()) left = &test->between().operand(), right = &test->between().low();
-    if (test->in().list_size() > 0) left = &test->in().operand(), right = &test->in().list(0);
-    const absl::StatusOr<Value> value = model::DecodeValue(right->value());
-    if (!left->has_path() || !value.ok() || !HasTwin(*value)) continue;
-    if (sampled++ == kSampledPathsLimit) return;
-    const std::string other = OtherTypeOf(context, table, left->path(), value->type());
-    if (!other.empty()) PrintWarning(other + ". Only a string has quotes");
-  }
 }
 
 }  // namespace fastpath::client::cli

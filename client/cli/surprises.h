@@ -18,9 +18,11 @@ namespace fastpath::client::cli {
 void CheckMeanings(const CLI::App& app, const Context& context);
 
 // Fails for a map, or a value in one, that has the form of typed JSON but was read as plain JSON.
-// `what` names the option or item.
-absl::Status CheckNotTyped(const Context& context, std::string_view what, const Value& value);
-absl::Status CheckNotTyped(const Context& context, std::string_view what, const Item& item);
+// `what` names the option or item, and `text` is what was read.
+absl::Status CheckNotTyped(const Context& context, std::string_view what, const Value& value,
+                           std::string_view text);
+absl::Status CheckNotTyped(const Context& context, std::string_view what, const Item& item,
+                           std::string_view text);
 bool Passes(const absl::Status& check);  // Otherwise it prints the error.
 
 // Before a write: refuses a value of the table's TTL attribute with which the item would never
@@ -32,8 +34,5 @@ Exit CheckExpiry(Context& context, const std::string& table, const Update& updat
 // Otherwise "".
 std::string OtherTypeOf(Context& context, const std::string& table, const api::Path& path,
                         model::Type wanted);
-// After a search by an expression found nothing: warns of values like 5 and "5" in it. DynamoDB's
-// language keeps DynamoDB's meaning.
-void WarnOfComparedTypes(Context& context, const std::string& table, const api::Condition& filter);
 
 }  // namespace fastpath::client::cli

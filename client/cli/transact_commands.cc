@@ -11,6 +11,7 @@
 #include "client/cli/key_text.h"
 #include "client/cli/region_hazards.h"
 #include "client/cli/surprises.h"
+#include "client/cli/where_check.h"
 #include "client/formats/json_cut.h"
 #include "client/formats/spelling.h"
 
@@ -166,16 +167,22 @@ bool AddWrite(Context& context, const Part& part, TransactWrite& transaction, Ex
   Condition& condition = understood->expressions.condition;
   OnlyIf only_if = OnlyIf(condition).ReturnItemOnFailure(condition.present());
   if (part.kind == "Put") {
-    absl::StatusOr<Item> item =
-        formats::JsonParser().ParseItem(RawOf(part, "item"), context.dialect());
+    const std::string text = RawOf(part, "item");
+    absl::StatusOr<Item> item = formats::JsonParser().ParseItem(text, context.dialect());
     if (!item.ok()) PrintError(absl::StrCat("item: ", item.status().message()));
-    const bool read = item.ok() && Passes(CheckNotTyped(context, "the item", *item));
+    const bool read =
+        item.ok() && Passes(CheckNotTyped(context, "the item", *item, text)) &&
+        CheckWhereOfPut(context, understood->table, *item, "", understood->expressions.checked);
     exit = read ? CheckExpiry(context, understood->table, *item) : kRefused;
     if (exit == kOk) transaction.Put(understood->table, *item, std::move(only_if));
     return exit == kOk;
   }
   std::optional<Key> key = ParseJsonKey(context, understood->table, RawOf(part, "key"), exit);
   if (!key) return false;
+  if (!CheckWhereOfKey(context, *key, "", understood->expressions.checked)) {
+    exit = kRefused;
+    return false;
+  }
   if (part.kind == "Update") {
     transaction.Update(*key, understood->expressions.update, std::move(only_if));
   } else if (part.kind == "Delete") {

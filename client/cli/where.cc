@@ -96,6 +96,10 @@ std::vector<const api::Operand*> OperandsOfTest(const api::Condition& test) {
   return operands;
 }
 
+bool ComparesNames(const api::Condition& test) {
+  return std::ranges::count_if(OperandsOfTest(test), &api::Operand::has_path) > 1;
+}
+
 std::vector<ValueTest> ValueTestsOf(const api::Condition& condition, bool negated) {
   if (condition.has_not_()) return ValueTestsOf(condition.not_(), !negated);
   std::vector<ValueTest> tests;

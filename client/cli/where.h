@@ -27,6 +27,7 @@ Condition ConditionOf(Conjuncts where);  // Absent without conjuncts.
 std::vector<const api::Condition*> TestsOf(const api::Condition& condition);
 // Empty for a test that has only a path.
 std::vector<const api::Operand*> OperandsOfTest(const api::Condition& test);
+bool ComparesNames(const api::Condition& test);  // As `city <> Bonn`.
 
 // A test of an attribute against one value.
 struct ValueTest {

@@ -16,6 +16,7 @@ namespace {
 
 constexpr uint32_t kFirstExaminedItems = 20;
 constexpr uint32_t kOtherExaminedItems = 1000;
+constexpr size_t kShownLimitBytes = 200;
 constexpr char kAdviceOnQuotes[] = "A string has single quotes, and a number or Boolean has none";
 
 // The same text for 5 and "5.0", and for true and "True". Empty for values without such a twin.
@@ -33,7 +34,21 @@ std::string ShownValue(const Value& value) {
   return JsonWriter().Value(value, Dialect::kExact).Take();
 }
 
-// A list may be short without any mistake.
+bool IsCollection(model::Type type) {
+  using enum model::Type;
+  return type == kList || type == kMap || type == kStringSet || type == kNumberSet ||
+         type == kBinarySet;
+}
+
+// What `contains` looks at. Of a set it is one member, since all have the same type.
+std::vector<Value> SampleMembersOf(const Value& value) {
+  if (value.is(model::Type::kList)) return {value.list().begin(), value.list().end()};
+  if (value.is(model::Type::kNumberSet)) return {Value::Num(value.numbers().front())};
+  if (value.is(model::Type::kStringSet)) return {Value::String(value.strings().front())};
+  if (value.is(model::Type::kBinarySet)) return {Value::Binary(value.strings().front())};
+  return {value};
+}
+
 api::Path BeforeFirstIndex(const api::Path& path) {
   api::Path names;
   for (const api::Step& step : path.steps()) {
@@ -43,15 +58,26 @@ api::Path BeforeFirstIndex(const api::Path& path) {
   return names;
 }
 
+// A list may be short without any mistake.
+bool ListsReach(const Item& item, api::Path path) {
+  while (!path.steps().empty() && path.steps().rbegin()->has_name())
+    path.mutable_steps()->RemoveLast();
+  if (path.steps().empty() || expression::FindPath(path, item) != nullptr) return true;
+  const Value* list = expression::FindPath(BeforeFirstIndex(path), item);
+  return list != nullptr && !list->is(model::Type::kList) && !list->is(model::Type::kNull);
+}
+
 // A name in the item that resembles the first step of the path that the item lacks, or "".
 std::string SimilarNameIn(const Item& item, const api::Path& path) {
   const Item* members = &item;
+  api::Path start;
   for (const api::Step& step : path.steps()) {
-    if (const Value* value = members->Find(step.name())) {
-      if (!value->is(model::Type::kMap)) return "";
-      members = &value->map();
+    *start.add_steps() = step;
+    if (const Value* value = expression::FindPath(start, item)) {
+      members = value->is(model::Type::kMap) ? &value->map() : nullptr;
       continue;
     }
+    if (members == nullptr || !step.has_name()) return "";
     std::vector<std::string> names;
     for (const auto& [name, value] : *members) names.emplace_back(name);
     return usage::Nearest(step.name(), names);
@@ -65,7 +91,8 @@ std::string PathInPartiql(const api::Path& path) {
     const bool plain =
         std::ranges::all_of(step.name(), [](char c) { return absl::ascii_isalpha(c) || c == '_'; });
     const char* quote = plain ? "" : "\"";
-    absl::StrAppend(&text, text.empty() ? "" : ".", quote, step.name(), quote);
+    text += step.has_name() ? absl::StrCat(text.empty() ? "" : ".", quote, step.name(), quote)
+                            : absl::StrCat("[", step.index(), "]");
   }
   return text;
 }
@@ -86,58 +113,91 @@ Result<Nothing> ReadWhile(std::vector<Pages> reads,
 
 }  // namespace
 
-WhereCheck::WhereCheck(Conjuncts where, const Conjuncts& short_tests)
-    : has_short_tests_(!short_tests.empty()) {
-  where.insert(where.end(), short_tests.begin(), short_tests.end());
+WhereCheck::WhereCheck(Conjuncts where, const CheckedTests& others)
+    : has_short_tests_(!others.short_tests.empty()),
+      has_expression_(others.expression.has_value()) {
+  where.insert(where.end(), others.short_tests.begin(), others.short_tests.end());
+  for (const api::Condition& part : where) {
+    for (const api::Condition* test : TestsOf(part)) Watch(*test, /*may_lack=*/false);
+  }
+  if (others.expression) {
+    for (const api::Condition* test : TestsOf(*others.expression))
+      Watch(*test, !ComparesNames(*test));
+    where.push_back(*others.expression);
+  }
   if (where.empty()) return;
   where_ = partiql::AllOf(where);
   values_ = ValueTestsOf(where_);
-  const std::vector<const api::Condition*> tests = TestsOf(where_);
-  for (const api::Condition* test : tests) Watch(*test);
-  for (const api::Condition* test : tests) {
+  for (const api::Condition* test : TestsOf(where_)) {
     if (!test->has_exists() && !test->has_not_exists()) continue;
-    const std::string optional =
-        DottedPath(BeforeFirstIndex(test->has_exists() ? test->exists() : test->not_exists()));
-    for (auto& [name, tested] : tested_)
-      tested.seen |= name == optional || name.starts_with(optional + ".");
-    std::erase_if(bare_words_, [&](const auto& compared) { return compared.second == optional; });
+    const api::Path& path = test->has_exists() ? test->exists() : test->not_exists();
+    for (const std::string& optional : {DottedPath(path), DottedPath(BeforeFirstIndex(path))}) {
+      for (auto& [name, tested] : tested_)
+        tested.seen |= name == optional || name.starts_with(optional + ".");
+      std::erase_if(bare_words_, [&](const auto& compared) { return compared.second == optional; });
+    }
   }
 }
 
-void WhereCheck::Watch(const api::Condition& test) {
-  const auto watch = [this](const api::Path& path) -> Tested& {
-    const api::Path names = BeforeFirstIndex(path);
-    return tested_.try_emplace(DottedPath(names), Tested{.path = names}).first->second;
-  };
-  if (test.has_type()) watch(test.type().path());
+WhereCheck::Tested& WhereCheck::WatchPath(const api::Path& path, bool may_lack) {
+  if (const api::Path names = BeforeFirstIndex(path); names.steps_size() < path.steps_size())
+    WatchPath(names, may_lack);
+  Tested& tested =
+      tested_.try_emplace(DottedPath(path), Tested{.path = path, .seen = true}).first->second;
+  tested.seen &= may_lack;
+  return tested;
+}
+
+void WhereCheck::Watch(const api::Condition& test, bool may_lack) {
+  if (test.has_type()) WatchPath(test.type().path(), may_lack);
   const std::vector<const api::Operand*> operands = OperandsOfTest(test);
   for (const api::Operand* operand : operands) {
-    if (operand->has_size()) watch(operand->size());
+    if (operand->has_size()) WatchPath(operand->size(), may_lack);
     if (!operand->has_path()) continue;
-    watch(operand->path());
+    WatchPath(operand->path(), may_lack);
     if (operand != operands[0] && operands[0]->has_path() && operand->path().steps_size() == 1)
       bare_words_.emplace_back(operands[0]->path(), operand->path().steps(0).name());
   }
-  if (test.has_contains()) return;  // It compares with the members.
   for (const ValueTest& compared : ValueTestsOf(test)) {
-    Tested& tested = watch(compared.path);
-    if (tested.path.steps_size() != compared.path.steps_size()) continue;
-    if (!compared.value.is(model::Type::kNull)) tested.types.insert(compared.value.type());
+    if (compared.value.is(model::Type::kNull)) continue;
+    const std::string name = DottedPath(compared.path) + (test.has_contains() ? "[*]" : "");
+    Tested& tested =
+        tested_.try_emplace(name, Tested{.path = compared.path, .seen = true}).first->second;
+    if (test.has_contains()) tested.contains_tests.push_back(test);
+    tested.types.insert(compared.value.type());
     tested.has_twin |= !TwinText(compared.value).empty();
+  }
+}
+
+// Other differences are usual, as in `price = 'unknown'`.
+void WhereCheck::Tested::LearnType(const Value& value) {
+  if (types.empty() || value.is(model::Type::kNull)) return;
+  const bool of_members = !contains_tests.empty();
+  const bool has_parts = value.is(model::Type::kString) || value.is(model::Type::kBinary) ||
+                         (IsCollection(value.type()) && !value.is(model::Type::kMap));
+  if (of_members && !has_parts) {
+    if (!misfit) misfit = value;
+    return;
+  }
+  for (const Value& one : of_members ? SampleMembersOf(value) : std::vector{value}) {
+    fits |= types.contains(one.type());
+    const bool mistaken = (has_twin && !TwinText(one).empty()) || IsCollection(one.type()) ||
+                          std::ranges::any_of(types, IsCollection) ||
+                          (of_members && !value.is(model::Type::kList));
+    if (!fits && !misfit && mistaken) misfit = value;
   }
 }
 
 void WhereCheck::Learn(const Item& item) {
   examined_ = true;
   for (auto& [name, tested] : tested_) {
-    const Value* value = expression::FindPath(tested.path, item);
-    if (value == nullptr) {
-      if (!tested.seen && tested.similar.empty()) tested.similar = SimilarNameIn(item, tested.path);
-      continue;
+    if (const Value* value = expression::FindPath(tested.path, item)) {
+      tested.seen = true;
+      if (!tested.fits) tested.LearnType(*value);
+    } else if (!tested.seen) {
+      tested.reached |= ListsReach(item, tested.path);
+      if (tested.similar.empty()) tested.similar = SimilarNameIn(item, tested.path);
     }
-    tested.seen = true;
-    tested.fits |= tested.types.contains(value->type());
-    if (!tested.fits && !tested.misfit && !TwinText(*value).empty()) tested.misfit = *value;
   }
 }
 
@@ -175,6 +235,8 @@ Condition WhereCheck::FilterForDoubts(const model::KeySchema& keys) const {
     if (keys.Has(tested.path.steps(0).name())) continue;
     if (!tested.seen) *any.mutable_any()->add_list()->mutable_exists() = tested.path;
     if (!tested.mistyped()) continue;
+    for (const api::Condition& test : tested.contains_tests) *any.mutable_any()->add_list() = test;
+    if (!tested.contains_tests.empty()) continue;
     for (const model::Type type : tested.types) {
       api::TypeTest& test = *any.mutable_any()->add_list()->mutable_type();
       *test.mutable_path() = tested.path;
@@ -228,7 +290,7 @@ Exit WhereCheck::ExamineItem(Context& context, const Key& key) {
 
 std::string WhereCheck::Mistake() const {
   for (const auto& [name, tested] : tested_) {
-    if (tested.seen) continue;
+    if (tested.seen || !tested.reached) continue;
     std::string advice =
         tested.similar.empty() ? "" : absl::StrCat("Did you mean `", tested.similar, "`? ");
     if (std::ranges::count(bare_words_, name, &std::pair<api::Path, std::string>::second) > 0)
@@ -240,10 +302,16 @@ std::string WhereCheck::Mistake() const {
   if (!proof_.empty()) return proof_;
   for (const auto& [name, tested] : tested_) {
     if (!tested.mistyped()) continue;
-    return absl::StrCat(name, " has the type ", std::string(model::TypeName(tested.misfit->type())),
-                        ", as in ", ShownValue(*tested.misfit),
-                        ", and in no examined item the type ",
-                        std::string(model::TypeName(*tested.types.begin())), ". ", kAdviceOnQuotes);
+    const model::Type type = tested.misfit->type();
+    const bool of_members = !tested.contains_tests.empty();
+    const char* advice = kAdviceOnQuotes;
+    if (of_members) advice = "`contains` finds a member of a list or set, or a part of a string";
+    if (!of_members && IsCollection(type)) advice = "For a member of a list or set, use `contains`";
+    return absl::StrCat(DottedPath(tested.path), " has the type ",
+                        std::string(model::TypeName(type)), ", as in ",
+                        ShownValue(*tested.misfit).substr(0, kShownLimitBytes),
+                        ", and in no examined item ", of_members ? "a member of " : "", "the type ",
+                        std::string(model::TypeName(*tested.types.begin())), ". ", advice);
   }
   return "";
 }
@@ -251,26 +319,31 @@ std::string WhereCheck::Mistake() const {
 Exit WhereCheck::Verdict() const {
   const std::string mistake = examined_ ? Mistake() : "";
   if (mistake.empty()) return kOk;
-  PrintError((has_short_tests_ ? "" : "--where: ") + mistake);
+  PrintError((has_short_tests_ || has_expression_ ? "" : "--where: ") + mistake);
   if (has_short_tests_) {
     PrintNote(R"(That is the language of --where. In --filter and --if, a string is 'zip="5"'.)");
+  }
+  if (has_expression_) {
+    PrintNote(
+        "That is the language of --where. An expression takes each value from --values, as in "
+        "city <> :c, and tests a name with attribute_exists.");
   }
   return kRefused;
 }
 
 bool CheckWhereOfKey(Context& context, const Key& key, const std::string& where,
-                     const Conjuncts& short_tests) {
-  WhereCheck check(ParseWhereOption(where).value_or(Conjuncts()), short_tests);
+                     const CheckedTests& others) {
+  WhereCheck check(ParseWhereOption(where).value_or(Conjuncts()), others);
   return check.ExamineItem(context, key) == kOk;
 }
 
 bool CheckWhereOfPut(Context& context, const std::string& table, const Item& item,
-                     const std::string& where, const Conjuncts& short_tests) {
-  if (where.empty() && short_tests.empty()) return true;
+                     const std::string& where, const CheckedTests& others) {
+  if (where.empty() && others.short_tests.empty() && !others.expression) return true;
   const Result<api::Table> described = context.client().DescribeTable(table).Wait();
   const bool has_key = described.ok() && model::KeyOfItem(*described, model::EncodeItem(item)).ok();
   if (!has_key) return true;  // The put says what is wrong.
-  return CheckWhereOfKey(context, KeyOfBulkItem(*described, item), where, short_tests);
+  return CheckWhereOfKey(context, KeyOfBulkItem(*described, item), where, others);
 }
 
 }  // namespace fastpath::client::cli

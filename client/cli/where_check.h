@@ -18,10 +18,16 @@
 
 namespace fastpath::client::cli {
 
+// The conditions of other options that are checked with --where.
+struct CheckedTests {
+  Conjuncts short_tests;  // Those of --filter, and the negated ones of --if.
+  // In DynamoDB's language. All items may lack a name in it, unless it is compared with a name.
+  std::optional<api::Condition> expression;
+};
+
 class WhereCheck {
  public:
-  // `short_tests` are those of --filter or --if.
-  explicit WhereCheck(Conjuncts where, const Conjuncts& short_tests = {});
+  explicit WhereCheck(Conjuncts where, const CheckedTests& others = {});
 
   // The reads of all whole items that the command will examine. A limit of 0 is none.
   using Reads = std::function<std::vector<Pages>(const Condition& filter, uint32_t limit)>;
@@ -38,17 +44,22 @@ class WhereCheck {
  private:
   struct Tested {
     api::Path path;
+    // If there are any, the other fields are about the members of the path's value.
+    Conjuncts contains_tests;
     std::set<model::Type> types;  // Of the values that it is compared with.
     bool has_twin = false;        // One of them is like 5, "5", true or "true".
-    bool seen = false;            // An item has it, or IS MISSING tests it.
+    bool seen = false;            // An item has it, or it may be missing.
+    bool reached = false;         // An item's lists are long enough for the path.
     bool fits = false;            // An item has it with one of `types`.
-    std::optional<Value> misfit;  // An item's value that is like 5 or "5", but of another type.
+    std::optional<Value> misfit;  // An item's value that suggests a mistake in `types`.
     std::string similar;          // A name that an item has in its place.
 
-    bool mistyped() const { return has_twin && misfit && !fits; }
+    bool mistyped() const { return misfit && !fits; }
+    void LearnType(const Value& value);
   };
 
-  void Watch(const api::Condition& test);
+  Tested& WatchPath(const api::Path& path, bool may_lack);
+  void Watch(const api::Condition& test, bool may_lack);
   void Learn(const Item& item);
   void LearnFromTable(Context& context, const std::string& table);
   bool InDoubt() const;
@@ -56,6 +67,7 @@ class WhereCheck {
   std::string Mistake() const;
 
   const bool has_short_tests_;
+  const bool has_expression_;
   api::Condition where_;
   std::vector<ValueTest> values_;
   std::map<std::string, Tested> tested_;  // By their dotted paths.
@@ -75,8 +87,8 @@ Options ProbeOptions(Options options, const api::Index* index, const Condition& 
 
 // For the write of one item. `where` is the option's valid text, or empty.
 bool CheckWhereOfKey(Context& context, const Key& key, const std::string& where,
-                     const Conjuncts& short_tests);
+                     const CheckedTests& others);
 bool CheckWhereOfPut(Context& context, const std::string& table, const Item& item,
-                     const std::string& where, const Conjuncts& short_tests);
+                     const std::string& where, const CheckedTests& others);
 
 }  // namespace fastpath::client::cli

@@ -376,6 +376,11 @@ void CsvReader::NoteTexts(const std::vector<ColumnGuess>& guesses) {
   for (size_t i = 0; i < columns_.size(); ++i) {
     const std::string& name = columns_[i].name;
     if (name.empty() || columns_[i].guessed || types_.contains(name)) continue;
+    if (columns_[i].open && input_.rest().size() >= kTypeSampleBytes) {
+      warnings.push_back(absl::StrCat("column \"", name,
+                                      "\" is empty so far: its first cell will decide its type"));
+      continue;
+    }
     const std::string& example = guesses[i].example();
     texts.push_back(example.empty() ? name : absl::StrCat(name, " (\"", example, "\")"));
     if (const std::string why = guesses[i].WhyNoNumbers(); !why.empty()) {

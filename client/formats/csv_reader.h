@@ -26,6 +26,7 @@ class CsvReader : public Reader {
   std::optional<Record> Next() override;
   std::string About() const override { return about_; }
   std::vector<std::string> Notes() const override { return notes_; }
+  bool tabular() const override { return true; }
 
  private:
   absl::Status Prepare();

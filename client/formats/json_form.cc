@@ -108,14 +108,27 @@ std::optional<ListForm> RecogniseList(std::string_view object, bool whole,
   return std::nullopt;
 }
 
-std::string TypedLookalikeIn(const model::Item& item) {
-  for (const auto& [name, value] : item) {
-    if (!value.is(model::Type::kMap) || value.map().size() != 1 ||
-        !expression::IsTypeName(value.map().begin()->first)) {
-      continue;
+std::string NameOfMapOnPurpose(std::string_view member) {
+  return absl::StrCat("\"\\u", absl::Hex(member[0], absl::kZeroPad4), std::string(member.substr(1)),
+                      "\"");
+}
+
+std::string TypedLookalikeIn(const model::Value& value, std::string_view text) {
+  if (value.is(model::Type::kList)) {
+    for (const model::Value& element : value.list()) {
+      if (std::string found = TypedLookalikeIn(element, text); !found.empty()) return found;
     }
-    const std::string text = JsonWriter().Value(value, Dialect::kExact).Take();
-    if (JsonParser().ParseValue(text, Dialect::kTyped).ok()) return name;
+  }
+  if (!value.is(model::Type::kMap)) return "";
+  for (const auto& [name, member] : value.map()) {
+    if (value.map().size() == 1 && expression::IsTypeName(name) &&
+        text.find(NameOfMapOnPurpose(name)) == std::string_view::npos &&
+        JsonParser()
+            .ParseValue(JsonWriter().Value(value, Dialect::kExact).text(), Dialect::kTyped)
+            .ok()) {
+      return std::string(name);
+    }
+    if (std::string found = TypedLookalikeIn(member, text); !found.empty()) return found;
   }
   return "";
 }

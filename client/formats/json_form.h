@@ -30,7 +30,10 @@ struct ListForm {
 // Nothing if the object holds no list. `whole`: the object is complete, not only its beginning.
 std::optional<ListForm> RecogniseList(std::string_view object, bool whole, const api::Table& table);
 
-// The first attribute that is a map like {"N":"7"}, which is a value in DynamoDB's JSON. Or "".
-std::string TypedLookalikeIn(const model::Item& item);
+// Finds a map like {"N":"7"} at any depth, which is a value in DynamoDB's JSON. Returns its
+// member's name, or "". `text` is what the value was read from. There {"\u004e":"7"}, as the exact
+// dialect writes it, is a map on purpose.
+std::string TypedLookalikeIn(const model::Value& value, std::string_view text);
+std::string NameOfMapOnPurpose(std::string_view member);  // With its quotes.
 
 }  // namespace fastpath::client::formats

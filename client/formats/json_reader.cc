@@ -328,14 +328,17 @@ Record JsonReader::Parse(std::string_view object) {
 
 // Among plain values, {"N":"7"} may be a map, or a number that was written by mistake like this.
 Record JsonReader::Accept(std::string_view text, model::Item item) const {
-  const std::string name = as_it_stands_ || dialect_ || typed() ? "" : TypedLookalikeIn(item);
-  if (name.empty()) return Record{input_.line(), text.size(), std::move(item)};
-  return Wrong(
-      absl::StrCat(
-          "\"", name,
-          "\" looks like DynamoDB's JSON, but the file's first key does not. Write all values "
-          "in that form and add --typed, or add --format json to store it as a map"),
-      text);
+  const bool plain = !as_it_stands_ && !dialect_ && !typed();
+  for (const auto& [name, value] : item) {
+    if (!plain || TypedLookalikeIn(value, text).empty()) continue;
+    return Wrong(
+        absl::StrCat(
+            "\"", name,
+            "\" looks like DynamoDB's JSON, but the file's first key does not. Write all values "
+            "in that form and add --typed, or add --format json to store it as a map"),
+        text);
+  }
+  return Record{input_.line(), text.size(), std::move(item)};
 }
 
 Record JsonReader::Wrong(std::string what, std::string_view text, size_t at) const {

@@ -25,10 +25,11 @@ class JsonReader : public Reader {
   std::optional<Record> Next() override;
   std::string About() const override;
   std::string Remark() const override { return remark_; }
-  bool typed() const override { return item_form_ && item_form_->dialect == Dialect::kTyped; }
 
  private:
   enum class Place { kTop, kList, kMembers };  // kMembers: in an object that holds the list.
+
+  bool typed() const { return item_form_ && item_form_->dialect == Dialect::kTyped; }
 
   std::optional<Record> AtTop();
   std::optional<Record> InList();

@@ -30,8 +30,8 @@ class Reader {
   virtual std::vector<std::string> Notes() const { return {}; }
   // A message after the last record, or "".
   virtual std::string Remark() const { return ""; }
-  // Whether the records so far were DynamoDB's JSON.
-  virtual bool typed() const { return false; }
+  // Whether the file may come from a spreadsheet, and so may end with totals.
+  virtual bool tabular() const { return false; }
 };
 
 }  // namespace fastpath::client::formats

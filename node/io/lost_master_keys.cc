@@ -8,9 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/backup/archive/archives.h"
-#include "client/backup/archive/files.h"
-#include "client/backup/cipher.h"
-#include "client/backup/folder.h"
+#include "client/backup/encrypted_folder.h"
 #include "node/gateway/backups/restores.h"
 
 namespace fastpath::node {
@@ -22,38 +20,13 @@ absl::Status LostKeys(const std::string& evidence, const char* other_way = "") {
                    ". Set its backup.master_keys_file", other_way));
 }
 
-// Damaged or missing files prove nothing. During an outage the answer is not known.
-absl::Status JudgeReadWithoutKeys(const client::backup::Location& path, const absl::Status& read) {
-  if (client::backup::IsKeyRefusal(read)) {
-    return LostKeys(
-        path.string() + " is encrypted",
-        ". To stop encrypting, move the encrypted backups and archives out of the folder");
-  }
-  return absl::IsUnavailable(read) || absl::IsCancelled(read) ? read : absl::OkStatus();
-}
-
-absl::Status CheckNewestBackupIsPlain(const client::backup::Location& backups) {
-  const auto names = client::backup::NamesOrNone(backups);
-  if (!names.ok()) return JudgeReadWithoutKeys(backups, names.status());
-  for (auto name = names->rbegin(); name != names->rend(); ++name) {
-    if (!client::backup::IsId(*name)) continue;
-    const absl::Status read = client::backup::ReadManifest(backups / *name).status();
-    absl::Status verdict = JudgeReadWithoutKeys(backups / *name, read);
-    if (read.ok() || !verdict.ok()) return verdict;
-  }
-  return absl::OkStatus();
-}
-
-absl::Status CheckArchivesArePlain(const client::backup::Location& archives) {
-  const auto names = client::backup::NamesOrNone(archives);
-  if (!names.ok()) return JudgeReadWithoutKeys(archives, names.status());
-  for (const std::string& name : *names) {
-    absl::Status damage;
-    const absl::Status read = client::backup::ReadNewestState(archives / name, damage).status();
-    absl::Status verdict = JudgeReadWithoutKeys(archives / name, read.ok() ? damage : read);
-    if (!verdict.ok()) return verdict;
-  }
-  return absl::OkStatus();
+absl::Status CheckFolderIsPlain(const client::backup::Location& backups,
+                                const client::backup::Location& archives) {
+  const absl::StatusOr<std::string> found = client::backup::FindEncrypted(backups, archives);
+  if (!found.ok() || found->empty()) return found.status();
+  return LostKeys(
+      *found + " is encrypted",
+      ". To stop encrypting, move the encrypted backups and archives out of the folder");
 }
 
 class RefusingBatch final : public client::backup::WriteBatch {
@@ -81,8 +54,7 @@ class KeylessStore final : public client::backup::StoreLayer {
 
   absl::Status Check() {
     if (others_have_keys_) return LostKeys("other nodes have some");
-    absl::Status status = CheckNewestBackupIsPlain(backups_);
-    if (status.ok()) status = CheckArchivesArePlain(archives_);
+    absl::Status status = CheckFolderIsPlain(backups_, archives_);
     if (status.ok() || absl::IsFailedPrecondition(status)) found_plain_ = status.ok();
     return status;
   }

@@ -3,6 +3,7 @@
 #include <cstdio>
 
 #include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
 #include "partition/model/json_escapes.h"
 #include "partition/model/unstorable.h"
 
@@ -44,6 +45,22 @@ std::string ExactSet(const Value& set) {
     for (const std::string& member : set.strings()) AppendQuoted(next(), member);
   }
   return text + ">>";
+}
+
+bool HasFormOfTypedValue(const AttributeMap& map) {
+  if (map.size() != 1) return false;
+  const auto& [name, value] = *map.begin();
+  if (value.is(Type::kString)) return name == "S" || name == "N" || name == "B";
+  if (value.is(Type::kBool)) return name == "BOOL" || name == "NULL";
+  if (value.is(Type::kList)) return name == "L" || name == "SS" || name == "NS" || name == "BS";
+  return value.is(Type::kMap) && name == "M";
+}
+
+// {"N":"7"} becomes {"\u004e":"7"}. That is the same JSON, but no reader takes it for a typed value
+// that lacks its option.
+void EscapeFirstName(std::string& text, size_t object) {
+  const size_t letter = text.find('"', object) + 1;
+  text.replace(letter, 1, absl::StrCat("\\u", absl::Hex(text[letter], absl::kZeroPad4)));
 }
 
 }  // namespace
@@ -173,12 +190,14 @@ void JsonWriter::Plain(const model::Value& value) {
 }
 
 void JsonWriter::Exact(const model::Value& value) {
+  const size_t start = text_.size();
   switch (value.type()) {
     case Type::kBinary:
       Raw(ExactBytes(value.text()));
       return;
     case Type::kMap:
       Item(value.map(), Dialect::kExact);
+      if (HasFormOfTypedValue(value.map())) EscapeFirstName(text_, start);
       return;
     case Type::kList:
       BeginArray();

@@ -207,7 +207,7 @@ class Totals(WithNode):
                 "id,n\na,1\nb,2\nSubtotal a,3\nc,4\nd,5\nSubtotal c,9\nTotal,12\n": 8,
                 "id,n,price\na,12,3.25\nb,7,10.5\nc,4,1.1\nall,23,14.85\n": 5,
                 "id,name,n\na,x,12\nb,y,7\nc,z,4\nall,,23\n": 5,
-                '{"id":"a","n":0.1}\n{"id":"b","n":0.2}\n{"id":"total","n":0.30000000000000004}\n\n': 3}.items():
+                "id,n\na,0.1\nb,0.2\ntotal,0.30000000000000004\n\n": 4}.items():
             with self.subTest(text):
                 above = line - 1 - text.startswith("id")
                 self.assertEqual(self.imported(text), (1, above, [line]))

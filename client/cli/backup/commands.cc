@@ -15,6 +15,7 @@
 #include "client/backup/archive/past.h"
 #include "client/backup/cipher.h"
 #include "client/backup/create.h"
+#include "client/backup/encrypted_folder.h"
 #include "client/backup/parallel.h"
 #include "client/backup/restore.h"
 #include "client/backup/rivals.h"
@@ -178,12 +179,16 @@ Micros LastMoment(backup::Cluster& cluster, const BackupArguments& arguments) {
 // A script that has lost its master keys must not go on with plain backups.
 absl::Status CheckKeysAreNotForgotten(const Context& context, const Location& folder) {
   if (!context.master_keys_file.empty()) return absl::OkStatus();
-  const auto all = backup::ListBackups(folder);
-  if (!all.ok()) return absl::IsUnavailable(all.status()) ? all.status() : absl::OkStatus();
-  for (auto listed = all->rbegin(); listed != all->rend() && !listed->complete(); ++listed) {
-    if (!backup::IsKeyRefusal(listed->manifest.status())) continue;
+  // It may also be the nodes' backup.folder, or their folder of backups in that.
+  const Location top =
+      (folder / "").parent().filename() == "backups" ? (folder / "").parent().parent() : folder;
+  for (const auto& [backups, around] :
+       {std::pair(folder, top), std::pair(folder / "backups", folder)}) {
+    const auto found = backup::FindEncrypted(backups, around / backup::kArchivesFolder);
+    if (!found.ok()) return found.status();
+    if (found->empty()) continue;
     return absl::FailedPreconditionError(absl::StrCat(
-        "the newest backup in ", folder.string(),
+        *found,
         " is encrypted, and this one would not be. Give --master-keys or FASTPATH_MASTER_KEYS, "
         "or keep plain backups in another folder"));
   }

@@ -84,6 +84,20 @@ void NameMissingArchives(const backup::Location& folder, const backup::ArchiveLi
   }
 }
 
+// An archive appears a moment after its table's recovery is switched on. `left` gets those that
+// stay missing.
+absl::StatusOr<backup::ArchiveListing> ListWithNewArchives(const backup::Location& folder,
+                                                           backup::Omissions& left) {
+  constexpr int kLooks = 6;
+  for (int look = 1;; ++look) {
+    auto listing = ListByOwnClock(folder, /*for_latest=*/false);
+    left = {};
+    if (listing.ok()) NameMissingArchives(folder, *listing, listing->archives, {}, left);
+    if (!left.incomplete || !listing->unreadable.empty() || look == kLooks) return listing;
+    absl::SleepFor(absl::Seconds(1));
+  }
+}
+
 // Without `asked_s` it takes the latest time, and tells it.
 absl::StatusOr<ChosenPast> FindPast(const BackupArguments& arguments,
                                     std::optional<uint64_t> asked_s) {
@@ -176,7 +190,8 @@ Exit ExitOfPast(const ChosenPast& past) {
 }
 
 Exit PrintWindows(Context& context, const BackupArguments& arguments) {
-  const auto listing = ListByOwnClock(arguments.location, /*for_latest=*/false);
+  backup::Omissions left;
+  const auto listing = ListWithNewArchives(arguments.location, left);
   if (!listing.ok()) return BackupFailed(listing.status());
   std::vector<absl::Status> damages(listing->archives.size());
   const absl::Status looked =
@@ -216,14 +231,12 @@ Exit PrintWindows(Context& context, const BackupArguments& arguments) {
     if (spans.empty()) add_row("-", "-");
   }
   context.json ? PrintLine(json.EndArray().text()) : PrintColumns(rows);
-  backup::Omissions left;
-  NameMissingArchives(arguments.location, *listing, listing->archives, {}, left);
   for (const std::string& sentence : left.sentences) PrintNote(sentence);
   if (listing->archives.empty() && listing->unreadable.empty()) {
     PrintNote("warning: there is no archive in " + arguments.path);
   }
   for (const absl::Status& why : listing->unreadable) BackupFailed(why);
-  return listing->unreadable.empty() ? kOk : kRefused;
+  return listing->unreadable.empty() && !left.incomplete ? kOk : kRefused;
 }
 
 Exit VerifyPast(Context& context, const BackupArguments& arguments) {

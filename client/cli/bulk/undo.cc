@@ -60,14 +60,20 @@ class BulkUndo {
       }
     }
     progress_.Clear();
-    if (file.cut()) PrintWarning("the file ends within a line, which was left out");
+    if (file.cut_in_item()) {
+      PrintError(
+          "the file ends within an item. If it is a copy that was cut short, the items from there "
+          "on are not restored");
+    } else if (file.cut()) {
+      PrintWarning("the file ends within a line, which was left out");
+    }
     if (by_content_ > 0) {
       PrintWarning(absl::StrCat("the file has no outcome for ", Thousands(by_content_),
                                 " restored items. They looked as the change would leave them"));
     }
     PrintSummary();
     if (stop_) return Report(context_, *stop_);
-    return spared_ == 0 ? kOk : kRefused;
+    return spared_ == 0 && !file.cut_in_item() ? kOk : kRefused;
   }
 
  private:

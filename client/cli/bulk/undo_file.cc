@@ -162,6 +162,7 @@ absl::StatusOr<std::string> UndoReader::NextLine() {
     line = formats::WithoutBlanks(line);
     if (line.empty()) continue;
     cut_ = file_.eof() && !formats::JsonParser().SplitObject(line).ok();
+    cut_in_item_ = cut_ && !line.starts_with("{\"w");
     if (!cut_) return std::string(line);
   }
   return "";

@@ -68,6 +68,7 @@ class UndoReader {
   // Empty at the end. Each item has the keys of `table`.
   absl::StatusOr<std::vector<SavedChange>> NextBatch(const api::Table& table);
   bool cut() const { return cut_; }  // The file ended within a line, which was left out.
+  bool cut_in_item() const { return cut_in_item_; }
 
  private:
   absl::Status ReadLine();  // Into `buffer_`.
@@ -79,6 +80,7 @@ class UndoReader {
   std::string buffer_;
   uint64_t line_ = 0;
   bool cut_ = false;
+  bool cut_in_item_ = false;
 };
 
 }  // namespace fastpath::client::cli

@@ -9,6 +9,7 @@
 #include "client/backup/disk.h"
 #include "client/backup/encrypted_store.h"
 #include "client/backup/export_listing.h"
+#include "client/backup/folder.h"
 #include "client/backup/parallel.h"
 #include "client/cli/storage.h"
 
@@ -71,12 +72,17 @@ struct FolderContents {
   std::vector<Location> manifests;  // At any depth.
   std::vector<ImportFile> data;     // Directly in the folder, ascending.
   std::vector<std::string> others;  // Likewise.
+  std::vector<Location> deeper;     // Data files in the folders below it that are not hidden.
 };
 
 absl::Status ReadFolder(const Location& folder, FolderContents& found) {
   return backup::VisitFiles(folder, "", [&](const Location& path, const FolderEntry& listed) {
     if (listed.name == backup::kFilesManifestName) found.manifests.push_back(path);
-    if (path != folder / listed.name) return absl::OkStatus();
+    if (path != folder / listed.name) {
+      const std::string below = "/" + path.name().lexically_relative(folder.name()).string();
+      if (IsData(path) && !absl::StrContains(below, "/.")) found.deeper.push_back(path);
+      return absl::OkStatus();
+    }
     const FolderEntry entry = listed.kind == FolderEntry::kOther  // It may be a symbolic link.
                                   ? path.store()->Stat(path.name()).value_or(listed)
                                   : listed;
@@ -86,15 +92,38 @@ absl::Status ReadFolder(const Location& folder, FolderContents& found) {
   });
 }
 
+// Of a folder with an export, only the export is read. Of any other, only the top is.
+absl::Status CheckNoDataIsLeftOut(const Location& folder, const FolderContents& found) {
+  std::vector<Location> left = found.deeper;
+  if (!found.manifests.empty()) {
+    const Location exported = found.manifests[0].parent();
+    for (const ImportFile& file : found.data) left.push_back(file.path);
+    std::erase_if(left, [&](const Location& file) {
+      return file.filename() == backup::kManifestName ||
+             (file.parent() != exported && file.string().starts_with((exported / "").string()));
+    });
+  }
+  if (left.empty()) return absl::OkStatus();
+  return WrongFile(
+      folder, absl::StrCat(left[0].string(),
+                           left.size() > 1 ? absl::StrCat(" and ", left.size() - 1, " more") : "",
+                           " would be left out, ",
+                           found.manifests.empty()
+                               ? "in a folder below it"
+                               : "beside the export " + found.manifests[0].parent().string(),
+                           ". Name each file or folder that you want"));
+}
+
 absl::Status AddFolder(const Location& folder, PathFiles& files) {
   FolderContents found;
   if (absl::Status read = ReadFolder(folder, found); !read.ok()) return read;
-  const auto& [manifests, data, others] = found;
-  if (manifests.size() == 1) return AddExportedFiles(manifests[0], files);
+  const auto& [manifests, data, others, deeper] = found;
   if (manifests.size() > 1) {
     return WrongFile(folder, absl::StrCat("it holds several exports; name one of them, as ",
                                           manifests[0].parent().string()));
   }
+  if (absl::Status all = CheckNoDataIsLeftOut(folder, found); !all.ok()) return all;
+  if (!manifests.empty()) return AddExportedFiles(manifests[0], files);
   if (data.empty()) {
     return WrongFile(folder, "the folder has no data files (.json, .jsonl, .csv, .tsv, also .gz)");
   }

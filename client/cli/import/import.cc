@@ -3,10 +3,12 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <utility>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "client/backup/cipher.h"
 #include "client/backup/export_listing.h"
 #include "client/backup/parallel.h"
@@ -18,6 +20,7 @@
 #include "client/formats/input.h"
 #include "client/formats/json_cut.h"
 #include "client/formats/json_reader.h"
+#include "client/formats/spelling.h"
 #include "partition/model/codec.h"
 #include "partition/model/key_schema.h"
 
@@ -39,8 +42,17 @@ constexpr int kFirstLines = 10;
 constexpr size_t kFootnoteRowsLimit = 20;  // Below a row of totals.
 constexpr size_t kRememberedKeys = 1u << 17;
 
-// Decides between JSON and CSV. JSON begins with a bracket, possibly after one stray line.
-bool IsJson(formats::Input& input, const std::string& path) {
+bool IsHeaderWith(const std::string& line, const std::string& key) {
+  for (const absl::string_view cell : absl::StrSplit(line, absl::ByAnyChar(",;\t\r\""))) {
+    std::string name(cell);
+    formats::TakeTypeOfHeading(name);
+    if (formats::AreAlike(name, key)) return true;
+  }
+  return false;
+}
+
+// Decides between JSON and CSV. JSON begins with a bracket, possibly after stray lines.
+bool IsJson(formats::Input& input, const std::string& path, const std::string& key) {
   while (formats::CountSpace(input.rest()) == input.rest().size() && input.More()) {
   }
   std::string_view text = input.rest();
@@ -52,7 +64,9 @@ bool IsJson(formats::Input& input, const std::string& path) {
   for (int line = 0; line < (table ? 1 : kFirstLines) && !text.empty(); ++line) {
     text.remove_prefix(formats::CountSpace(text));
     if (text.starts_with('{') || text.starts_with('[')) return true;
-    text.remove_prefix(std::min(text.find('\n'), text.size()));
+    const std::string stray(text.substr(0, text.find('\n')));
+    if (!absl::StrContains(stray, '{') && IsHeaderWith(stray, key)) return false;
+    text.remove_prefix(stray.size());
   }
   return false;
 }
@@ -110,7 +124,8 @@ class Import {
 
   std::unique_ptr<formats::Reader> ReaderOf(const ImportFile& file, formats::Input& input) {
     const bool json = arguments_.format == "json" ||
-                      (arguments_.format == "auto" && IsJson(input, file.path.string()));
+                      (arguments_.format == "auto" &&
+                       IsJson(input, file.path.string(), table_.partition_key().name()));
     if (!json) {
       static const std::map<std::string, formats::Decimal> kDecimals = {
           {"", formats::Decimal::kUnknown},
@@ -154,6 +169,7 @@ class Import {
   }
 
   void ImportHeld() {
+    summary_lines_.clear();
     for (formats::Record& record : std::exchange(held_, {})) {
       if (importer_.stopping()) return;
       if (record.item.ok()) WarnOfRepeatedKey(record.line, *record.item);
@@ -163,9 +179,12 @@ class Import {
 
   // A row that has the sums so far waits until it is known whether it is the last.
   void Take(formats::Record record, TotalsWatch* totals) {
-    const bool counts = totals != nullptr && totals->See(record);
-    if (counts || held_.size() > kFootnoteRowsLimit) ImportHeld();
-    const bool waits = counts ? totals->TotalledColumn().has_value() : !held_.empty();
+    using enum TotalsWatch::Kind;
+    const TotalsWatch::Kind kind = totals != nullptr ? totals->See(record) : kFootnote;
+    if (kind == kSummary && !held_.empty() && held_.size() <= kFootnoteRowsLimit)
+      summary_lines_.insert(record.line);
+    if (kind == kCounted || held_.size() > kFootnoteRowsLimit) ImportHeld();
+    const bool waits = kind == kCounted ? totals->TotalledColumn().has_value() : !held_.empty();
     held_.push_back(std::move(record));
     if (!waits) ImportHeld();
   }
@@ -174,8 +193,12 @@ class Import {
     if (held_.empty()) return;
     const uint64_t line = held_.front().line;
     held_.erase(held_.begin());
+    std::erase_if(held_,
+                  [&](const formats::Record& row) { return summary_lines_.contains(row.line); });
     if (arguments_.totals == "skip") {
       importer_.Remark(absl::StrCat("line ", line, " has the totals, and is left out"));
+      for (const uint64_t summary : summary_lines_)
+        importer_.Remark(absl::StrCat("line ", summary, " is a summary too, and is left out"));
     } else {
       importer_.Fail(
           line, absl::StrCat("this row seems only to total the rows above: its \"",
@@ -216,8 +239,8 @@ class Import {
       if (!record) break;
       if (records++ == 0) TellAbout(*reader);
       text_bytes += record->bytes;
-      // DynamoDB's JSON comes from a table, not from a spreadsheet.
-      Take(*std::move(record), reader->typed() || arguments_.totals == "keep" ? nullptr : &totals);
+      Take(*std::move(record),
+           reader->tabular() && arguments_.totals != "keep" ? &totals : nullptr);
       importer_.ShowProgress(bytes_ + FileBytesOfRecords(**input, text_bytes));
     }
     bytes_ += (*input)->bytes_read();
@@ -235,6 +258,7 @@ class Import {
   const ImportFiles files_;
   Importer importer_;
   std::vector<formats::Record> held_;  // A row that may be the totals, and those after it.
+  std::set<uint64_t> summary_lines_;   // Those of them that go with the totals.
   bool warned_of_repeat_ = false;
   std::vector<size_t> key_hashes_ = std::vector<size_t>(kRememberedKeys);
   std::string about_;   // Describes the format that was recognised last.
@@ -285,7 +309,7 @@ Columns in which all cells are numbers, or true and false, are read as such, unl
 Maps and lists stay texts, unless their column is named: --types address:JSON.
 A heading may have the type too, as in zip:S. `export` writes such headings.
 A column "User ID" is taken for the key user_id, if no other column can be meant.
-A last row that only totals the others is refused, unless --totals decides.)help";
+A last row of CSV that only totals the others is refused, unless --totals decides.)help";
 
 }  // namespace
 

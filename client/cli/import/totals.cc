@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_replace.h"
 #include "client/formats/csv_column.h"
@@ -29,6 +30,17 @@ constexpr double kFloatingPointSlack = 1e-12;
 // terms, and this many digits that agree. A text that it leaves out counts as two digits.
 constexpr uint64_t kUnlabelledTerms = 3;
 constexpr int kUnlabelledDigits = 4;
+
+constexpr const char* kSummaryWords[] = {
+    "average", "averages", "avg",      "mean",  "median",    "min",        "minimum",
+    "max",     "maximum",  "count",    "stdev", "stddev",    "mittelwert", "durchschnitt",
+    "anzahl",  "moyenne",  "promedio", "media", "gemiddelde"};
+
+bool IsSummaryLabel(std::string_view cell) {
+  const std::string word(formats::WithoutBlanks(cell.substr(0, cell.find_first_of(":.("))));
+  return std::ranges::any_of(
+      kSummaryWords, [&](const char* known) { return absl::EqualsIgnoreCase(word, known); });
+}
 
 std::optional<TotalsWatch::Amount> AmountOfDigits(const std::string& plain) {
   TotalsWatch::Amount amount;
@@ -60,11 +72,13 @@ std::optional<TotalsWatch::Amount> AmountOf(const Value& value) {
 
 }  // namespace
 
-bool TotalsWatch::See(const formats::Record& record) {
+TotalsWatch::Kind TotalsWatch::See(const formats::Record& record) {
   Row row = RowOf(record);
-  if (row.amounts.empty()) return false;
+  if (row.amounts.empty()) return Kind::kFootnote;
+  if (row.says_summary && (last_.says_total || last_.lacks_key) && TotalledColumn())
+    return Kind::kSummary;
   AddUp(std::exchange(last_, std::move(row)));
-  return true;
+  return Kind::kCounted;
 }
 
 TotalsWatch::Row TotalsWatch::RowOf(const formats::Record& record) const {
@@ -80,6 +94,7 @@ TotalsWatch::Row TotalsWatch::RowOf(const formats::Record& record) const {
         text ? formats::TotalLabelOf(value.text()) : formats::TotalLabel::kNone;
     row.says_total = row.says_total || label != formats::TotalLabel::kNone;
     row.only_says_total = row.only_says_total || label == formats::TotalLabel::kWhole;
+    row.says_summary = row.says_summary || (text && IsSummaryLabel(value.text()));
     if (keys.Has(name)) {
       ++key_cells;
     } else if (const std::optional<Amount> amount = AmountOf(value); !amount) {
@@ -103,7 +118,7 @@ void TotalsWatch::AddUp(const Row& row) {
     }
     Sum& sum = sums_[name];
     sum.all += amount.value;
-    if (row.says_total) sum.subtotals += amount.value;
+    if (row.says_total || row.says_summary) sum.subtotals += amount.value;
     sum.magnitude += std::abs(amount.value);
     sum.unit = std::min(sum.unit, amount.unit);
     ++sum.terms;

@@ -16,9 +16,12 @@ class TotalsWatch {
  public:
   explicit TotalsWatch(const api::Table& table) : table_(table) {}  // The table outlives it.
 
-  // Takes each record of one file, also the wrong ones. Returns false for a row without any
-  // amount, which does not count.
-  bool See(const formats::Record& record);
+  enum class Kind {
+    kCounted,
+    kFootnote,  // It has no amount.
+    kSummary,   // Such as "Average" below the totals. It does not count either.
+  };
+  Kind See(const formats::Record& record);  // Takes each record of one file, also the wrong ones.
   // A column whose sum the last row so far has, if that row is such a total.
   std::optional<std::string> TotalledColumn() const;
   bool has_subtotals() const { return rows_that_say_total_ > 0; }
@@ -35,11 +38,12 @@ class TotalsWatch {
     size_t texts = 0;  // Cells that are neither keys nor amounts.
     bool says_total = false;
     bool only_says_total = false;
+    bool says_summary = false;
     bool lacks_key = false;
   };
   struct Sum {
     double all = 0;
-    double subtotals = 0;  // The part of `all` from rows that say "total".
+    double subtotals = 0;  // The part of `all` from rows that say "total" or "average".
     double magnitude = 0;  // The sum without signs.
     double unit = 1;       // The finest of the amounts.
     uint64_t terms = 0;    // Amounts other than 0.

@@ -83,6 +83,8 @@ class Faults(Traced):
         self.saved.write_text("\n".join([*lines[:3], "{}", *lines[4:]]))
         self.do("item undo T old", "line 4", code=1)
         self.assertEqual(self.ids(), [])
+        self.saved.write_text("\n".join(lines[:2])[:-9])
+        self.do("item undo T old", "ends within an item", code=1)
         self.saved.write_text("\ufeff" + "\r\n".join(lines)[:-9])
         self.do("item undo T old", "ends within a line", "no outcome for 50")
         self.assertEqual(self.contents(), self.before)

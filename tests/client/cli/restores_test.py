@@ -27,6 +27,7 @@ class Restores(Shop):
     def check_does_the_rest(self):
         self.assertIn("verified kept as of", self.do("backup verify archive --at latest", "left out", "not all was done", code=1))
         self.do("backup verify archive --at latest --table kept")
+        self.assertIn("kept", self.do("backup windows archive", code=1))
         self.do("backup restore archive --at latest", "left out", "not all was done", code=1)
         self.assertEqual(self.found("item scan kept"), [{"id": 1}])
         self.do("table delete kept")
@@ -43,6 +44,18 @@ class Restores(Shop):
         for file in (self.archive_two_tables() / "state").iterdir():
             file.write_text("damaged")
         self.check_does_the_rest()
+
+    def test_no_plain_backup_beside_encrypted_archives(self):
+        self.do("master-key add keys")
+        (self.here / "node.toml").write_text(f'groups = 1\nbackup.master_keys_file = "{self.here / "keys"}"\n')
+        node = Node(BIN, self.here / "node", "--config", self.here / "node.toml", "--backup-folder", self.here / "archive")
+        self.addCleanup(node.end, signal.SIGKILL)
+        node.fastpath("table", "create", "cards", "--partition-key", "id:N")
+        node.fastpath("table", "update", "cards", "--recovery", "1d")
+        eventually("it is archived", lambda: "cards" in self.run_line("backup windows archive --master-keys keys").stdout)
+        for folder in ("archive", "archive/backups/"):
+            self.do(f"backup create {folder}", "is encrypted, and this one would not be", code=1, FASTPATH_ENDPOINTS=node.endpoint)
+        self.do("backup create archive --master-keys keys", FASTPATH_ENDPOINTS=node.endpoint)
 
     def test_a_backup_without_tables(self):
         self.do("backup create backups")

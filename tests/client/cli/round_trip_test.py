@@ -65,7 +65,7 @@ class RoundTrips(Shop):
 
     def test_a_map_that_looks_typed(self):
         self.fill([{"id": {"N": "1"}, "n": {"M": {"N": {"S": "7"}}}}])
-        lines = self.quiet("item scan T")
+        lines = '{"id":1,"n":{"N":"7"}}\n'
         self.do("import T", "line 1", "--format json", "--typed", code=1, text=lines)
         self.assertEqual(self.copy("--format json", text=lines), self.contents())
         self.assertEqual(self.copy(text=self.quiet("item scan T --format csv")), self.contents())
@@ -109,6 +109,48 @@ class RoundTrips(Shop):
         self.assertEqual(self.ids(), ["a", "b"])
         self.do("import T --totals keep", text=text)
         self.assertEqual(self.ids(), ["Total", "a", "b"])
+
+    def test_totals_beside_other_summaries(self):
+        self.fill([], "--partition-key id:S")
+        self.do("import T --totals skip", "line 5", text="id,n\na,10\nmax,20\nTotal,30\nAverage,15\nCount:,2\n")
+        self.assertEqual(self.ids(), ["a", "max"])
+        self.do("import T", "line 4", "--totals skip", code=1, text="id,n\na,10\nb,20\nTotal,30\nAverage,15\n")
+        self.do("import T", "line 5", "--totals skip", code=1, text="id,n\na,10\nb,20\nAverage,15\nTotal,30\n")
+
+    def test_items_that_resemble_something_else(self):
+        self.fill([], "--partition-key id:S")
+        for line, text in {"export T --quiet": '{"id":"a","size":{"S":"small"},"l":[{"N":"7"}]}', "--json export T --quiet": "",
+                           "export T --format csv --quiet": '{"id":"[deleted]"}{"id":"{3F25}"}'}.items():
+            with self.subTest(line):
+                self.do("import T --format json", text=text)
+                self.assertEqual(self.copy(text=self.quiet(line)), self.contents())
+        before, item = self.contents(), self.quiet("item get T --key a")
+        self.assertEqual(json.loads(item)["size"], {"S": "small"})
+        self.quiet("item put T -", text=item)
+        self.assertEqual(self.contents(), before)
+
+    def test_json_has_no_totals(self):
+        self.fill([{"id": "a", "n": 1}, {"id": "b", "n": 2}, {"id": "total", "n": 3}], "--partition-key id:S")
+        self.assertEqual(self.ids(), ["a", "b", "total"])
+
+    def test_a_folder_is_imported_whole_or_not_at_all(self):
+        self.fill([{"id": 1}])
+        for name in ("deep/a.json", "deep/2027/b.json", "beside/a.json", "hidden/a.json", "hidden/.copies/a.json"):
+            (self.here / name).parent.mkdir(exist_ok=True)
+            (self.here / name).write_text('{"id":2}')
+        self.do("export T beside --format dynamodb")
+        self.do("import T deep", "deep/2027/b.json would be left out", code=1)
+        self.do("import T beside", "beside/a.json would be left out", code=1)
+        self.assertEqual(self.ids(), [1])
+        (self.here / "beside/a.json").unlink()
+        self.do("backup create backups --table T")
+        self.do("import T beside/ backups hidden deep/a.json deep/2027")
+
+    def test_a_late_column_is_not_called_texts(self):
+        rows = "".join(f"{n},{'x' * 100_000},\n" for n in range(43))
+        self.fill([])
+        self.do("import T", 'column "late" is empty so far', text=f"id,text,late\n{rows}50,x,7\n")
+        self.assertEqual(self.ids("--where 'late = 7'"), [50])
 
 
 if __name__ == "__main__":

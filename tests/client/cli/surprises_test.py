@@ -30,6 +30,30 @@ class Refusals(Shop):
         self.assertEqual(self.quiet("item scan T --filter stock=8"), "")
         self.assertEqual(self.ids("""--filter 'zip="53111"'"""), [1])
 
+    def test_slips_with_lists_and_sets(self):
+        self.fill([], "--partition-key id:S")
+        self.do("import T", text='{"id":"a","zip":53111,"g":["5","7"],"tags":<<"keep">>,"l":[{"k":1}],"none":[],"s":"a5"}')
+        for where in ("NOT contains(g, 5)", "NOT contains(zip, '531')", "NOT contains(s, 5)", "tags <> 'keep'", "g <> '5'", "l[0].kk <> 1",
+                      "NOT contains(tags, 5)", "l[0].k <> '1'", "g[0] <> 5", "tags[0] <> 'keep'"):
+            with self.subTest(where):
+                self.do(f'item update T --where "{where}" --set hit=1 --yes', "--where: ", code=1)
+        for where, ids in {"NOT contains(g, '6')": ["a"], "NOT contains(tags, 'keep')": [], "contains(none, 5)": [], "l[0].k = 1": ["a"],
+                           "l[3].k = 1": [], "l[0].kk IS MISSING OR l[0].kk <> 1": ["a"], "zip = 'unknown'": []}.items():
+            self.assertEqual(sorted(item["id"] for item in self.found(f'item scan T --fields id --where "{where}"')), ids, where)
+
+    def test_slips_in_expressions(self):
+        self.fill([{"id": 1, "city": "Bonn", "home": "Ulm", "zip": "53111"}])
+        number = """--values '{":c":53111}'"""
+        for line in ("item scan T --filter-expression 'city <> Bonn'", "item query T 1 --filter-expression 'city = Ulm'",
+                     f"item scan T --filter-expression 'zip = :c' {number}",
+                     f"item update T --key 1 --set a=1 --condition 'zip <> :c' {number}",
+                     "item delete T --key 1 --condition 'city <> Bonn'"):
+            with self.subTest(line):
+                self.do(line, "takes each value from --values", code=1)
+        self.do("transact write", "Bonn", code=1, text=f'{{"Delete":{{"table":"{self.table}","key":1,"condition":"city <> Bonn"}}}}')
+        self.assertEqual(self.ids("--filter-expression 'city <> home'"), [1])
+        self.quiet(f"item delete T --key 1 --condition 'locked <> :c' {number}")
+
     def test_additions(self):
         self.fill([{"id": 1, "stock": 7}])
         for options, stock in {"--set stock+=1": 8, "--set 'stock -= 2.5'": 5.5, "--add stock+=1.5": 7, "--set stock-=-1": 8}.items():
@@ -111,6 +135,9 @@ class Refusals(Shop):
         update = "item update T --key 1 --update 'SET n = :n' --values"
         self.do(update + """ '{":n":{"N":"7"}}'""", "add --typed", code=2)
         self.do("item update T --key 1 --set 'n={\"SS\":[\"a\"]}'", "add --typed", code=2)
+        self.do(update + """ '{":n":[{"N":"7"}]}'""", "add --typed", code=2)
+        self.do("""item update T --key 1 --set 'm={"a":{"N":"7"}}'""", "add --typed", code=2)
+        self.do("import T", "--format json", code=1, text='{"id":1,"m":[{"N":"7"}]}')
         key = '{"id":{"N":"1"}}'
         for line in (f"item put T '{typed}'", f"item batch-write 'put {self.table} {typed}'", f"item get T --key '{key}'",
                      "item query T '{\"N\":\"1\"}'"):
@@ -218,6 +245,37 @@ class Files(Shop):
             self.keeps(name, f"export T {name}")
         for line in ("export T a.json", "export T a.json --typed", "export T a.csv --format csv") * 2:
             self.do(line)
+
+    def test_an_export_keeps_the_only_copy_of_items(self):
+        self.fill([{"id": "a", "name": "Ana"}], "--partition-key id:S")
+        self.do("table create twin --like T")
+        self.do("""item put twin '{"id":"a","name":"Pen"}'""")
+        self.do("export twin twin.json")
+        self.keeps("twin.json", "export T twin.json")
+        for name, text in {"users.json": '{"id":"u","name":"Ute"}\n', "orders.json": '{"id":"a","total":5}\n',
+                           "notes.csv": "id,name,notes\na,Ana,call her\n", "package.json": '{"name":"my-app","author":{"id":7}}'}.items():
+            (self.here / name).write_text(text)
+            self.keeps(name, f"export T {name}")
+        self.do("export T own.json")
+        self.do("table delete T --yes")
+        self.do("table create T --like twin")
+        self.keeps("own.json", "export T own.json")
+        self.load([{"id": "b", "name": "Bo"}])
+        self.keeps("own.json", "export T own.json")
+
+    def test_a_nightly_export_goes_on(self):
+        self.fill([{"id": 1, "n": 1}, {"id": 2, "n": 1}], "--partition-key id:N --ttl until")
+        for name, text in {"a.json": '{"id":0,"n":0}\n{"id":1,"n":0}\n', "a.csv": "id,n\n0,x\n1,0\n", "typed.json": '{"id":{"N":"2"}}\n',
+                           "expired.json": f'{{"id":9,"until":{int(time.time()) - 60}}}\n', "empty.csv": "id\n"}.items():
+            (self.here / name).write_text(text)
+            self.do(f"export T {name}")
+        self.do("item delete T --where TRUE --yes")
+        self.keeps("a.json", "export T a.json")
+        self.load([{"id": 3}])
+        if not os.listxattr(self.here / "a.json"):
+            self.skipTest("this file system has no extended attributes")
+        self.do("export T a.json")
+        self.assertEqual((self.here / "a.json").read_text(), '{"id":3}\n')
 
 
 class Losses(Shop):
