@@ -110,6 +110,9 @@ MappingRecord MappingState::Proved(const Stream& stream, bool unfenced) const {
   for (const Hazard& hazard : proof_->hazards) record.tolerated.push_back(hazard.doubt);
   std::set<std::string> led(proof_->rules->owned().begin(), proof_->rules->owned().end());
   led.insert(record.led.begin(), record.led.end());
+  // `load` may have written attributes that the mapping now leaves out.
+  if (const auto& loaded = clearance_.consent; loaded && !loaded->given)
+    led.insert(loaded->led.begin(), loaded->led.end());
   record.led = NamesWithout(Names(led.begin(), led.end()), withheld_);
   record.space = space_;
   if (clearance_.consent && clearance_.consent->given) record.overwrote = space_;

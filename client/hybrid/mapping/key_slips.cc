@@ -29,7 +29,7 @@ std::string SlipIn(const KeyRule& rule, const std::vector<std::string>& columns)
       return "has doubled braces, which are text: a column has single ones";
     if (i + 1 == texts.size()) break;
     const bool like_ruby = texts.size() == 2 && texts[0] == "#" && texts[1].empty();
-    if (texts[i].ends_with('$') || like_ruby) {
+    if (texts[i].ends_with('$') || texts[i].ends_with('%') || like_ruby) {
       return absl::StrCat("would have \"", texts[i].substr(texts[i].size() - 1),
                           "\" before each value: the column is {", rule.columns.columns()[i],
                           "} without it");
@@ -38,6 +38,10 @@ std::string SlipIn(const KeyRule& rule, const std::vector<std::string>& columns)
   if (absl::StripLeadingAsciiWhitespace(texts.front()) != texts.front() ||
       absl::StripTrailingAsciiWhitespace(texts.back()) != texts.back())
     return "begins or ends with a space";
+  if (texts.front().starts_with('\'') && texts.back().ends_with('\''))
+    return "would keep its quotes";
+  if (absl::StripAsciiWhitespace(rule.attribute) != rule.attribute)
+    return "has a space in its name";
   if (!rule.columns.constant()) return "";
   if (absl::StrContains(texts[0], "%s") || absl::StrContains(texts[0], "%d"))
     return "is the same text for all rows: a column is written as {id}";

@@ -30,11 +30,15 @@ bool IsNamedLikeSecret(const std::string& name) {
   for (const char* const part : {"password", "passwd", "passphrase"}) {
     if (absl::StrContains(words, part)) return true;
   }
+  // Those without a leading "_" may also end a word, since PostgreSQL folds accessToken.
   for (const char* const word :
-       {"pass", "pwd", "secret", "token", "hash", "hashes", "hashed", "salt", "credential", "otp",
-        "totp", "apikey", "api_key", "access_key", "private_key"}) {
-    if (absl::StrContains(words, absl::StrCat("_", word, "_")) ||
-        absl::StrContains(words, absl::StrCat("_", word, "s_")))
+       {"_pass",      "_pwd",         "secret",        "token",         "_hash",
+        "_hashes",    "_hashed",      "_salt",         "credential",    "_otp",
+        "_totp",      "apikey",       "_api_key",      "accesskey",     "_access_key",
+        "privatekey", "_private_key", "secretkey",     "encryptionkey", "_encryption_key",
+        "signingkey", "_signing_key", "_recovery_code"}) {
+    if (absl::StrContains(words, absl::StrCat(word, "_")) ||
+        absl::StrContains(words, absl::StrCat(word, "s_")))
       return true;
   }
   return false;
@@ -60,6 +64,18 @@ bool IsLeftAsSecret(const Mapping& mapping, const Column& column, const TypeTabl
                      (mapping.query && !mapping.leave_secrets.has_value() &&
                       !mapping.query->MayComeFromStar(column.name));
   return mapping.leave_secrets.value_or(true) && !named && LooksSecret(column, types);
+}
+
+bool EmbedsRowsOf(const Query& query, const std::string& schema, const std::string& table) {
+  return std::ranges::any_of(query.tables, [&](const QueryTable& each) {
+    const auto is_row = [&](const ColumnName& name) {
+      return name == ColumnName{each.alias, "*"} || name == ColumnName{"", each.alias};
+    };
+    return each.schema == schema && each.name == table &&
+           std::ranges::any_of(query.outputs, [&](const Expression& output) {
+             return !output.all && std::ranges::any_of(output.columns, is_row);
+           });
+  });
 }
 
 }  // namespace fastpath::hybrid

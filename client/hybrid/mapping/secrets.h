@@ -11,10 +11,13 @@
 
 namespace fastpath::hybrid {
 
-// Never-change: the items of mappings with `leave_secrets` depend on it.
+// The items of running mappings depend on it, so rows/choices.h must refuse what a new name
+// changes.
 bool LooksSecret(const Column& column, const TypeTable& types);
 bool IsNamedLikeSecret(const std::string& name);  // Its type may still show that it is none.
 // For a mapping without `attributes`.
 bool IsLeftAsSecret(const Mapping& mapping, const Column& column, const TypeTable& types);
+// Whether an output has whole rows of the table, as to_jsonb(u) does. No column can stay out of it.
+bool EmbedsRowsOf(const Query& query, const std::string& schema, const std::string& table);
 
 }  // namespace fastpath::hybrid

@@ -8,6 +8,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "client/hybrid/join/seeks.h"
+#include "client/hybrid/mapping/secrets.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/rows/binding.h"
 #include "partition/model/key.h"
@@ -111,6 +112,26 @@ absl::Status BindProof(Postgres& postgres, const Mapping& mapping, const TypeTab
   return absl::OkStatus();
 }
 
+// Whether a secret in this table stops the mapping.
+bool GuardsRowsOf(const Mapping& mapping, const std::string& schema, const std::string& table) {
+  return mapping.query && !mapping.leave_secrets.has_value() &&
+         EmbedsRowsOf(*mapping.query, schema, table);
+}
+
+void ProveNoEmbeddedSecret(const Mapping& mapping, const TypeTable& types, Proof& proof) {
+  for (const SourceTable& table : proof.source.tables) {
+    if (!GuardsRowsOf(mapping, table.relation.schema, table.relation.name)) continue;
+    for (const Column& column : table.relation.columns) {
+      if (!LooksSecret(column, types)) continue;
+      proof.hazards.push_back(
+          {.cause = cause::kColumns,
+           .what = absl::StrCat("mapping ", mapping.name, " would copy the secret column ",
+                                InQuotes(column.name), " as part of a whole row"),
+           .remedy = "list the wanted columns in its query, or set leave_secrets = false"});
+    }
+  }
+}
+
 absl::Status ProveQuery(Postgres& postgres, const Mapping& mapping, Proof& proof) {
   absl::StatusOr<QueryAudit> audit = AuditQuery(postgres, mapping);
   if (!audit.ok()) return audit.status();
@@ -170,6 +191,8 @@ bool Proof::Covers(size_t place, const Relation& relation) const {
     if (catalogue.publication.Sends(family, attribute)) sent.push_back(&attribute);
   }
   const auto& dropped = rules->mapping().dropped;
+  const bool guards_rows =
+      GuardsRowsOf(rules->mapping(), family.table().schema, family.table().name);
   size_t next = 0;
   int passed = 0;  // The number of the column before this one.
   for (const Column& column : relation.columns) {
@@ -186,6 +209,7 @@ bool Proof::Covers(size_t place, const Relation& relation) const {
     if (there != nullptr && there->column.name == column.name) {
       if (expected && ShapeOf(column) != ShapeOf(there->column)) return false;
     } else if (expected || Has(use.read, column.name) ||
+               (guards_rows && IsNamedLikeSecret(column.name)) ||
                (!use.queried && Reads(rules->mapping(), column.name))) {
       return false;
     }
@@ -258,6 +282,7 @@ absl::StatusOr<Proof> Prove(Postgres& postgres, const Mapping& mapping, Catalogu
   }
   if (mapping.query) {
     if (absl::Status status = ProveQuery(postgres, mapping, proof); !status.ok()) return status;
+    ProveNoEmbeddedSecret(mapping, types, proof);
   }
   for (const Family& family : proof.catalogue.families) {
     proof.uses.push_back(UseOf(mapping, proof, family));

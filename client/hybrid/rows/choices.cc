@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
@@ -117,13 +118,11 @@ Names SettingsThatWereOff(const Mapping& mapping, const MappingRecord& record,
   return off;
 }
 
-// Whether an output has whole rows of the table, as to_jsonb(u) does.
-bool EmbedsRows(const Query& query, const QueryTable& table) {
-  return std::ranges::any_of(query.outputs, [&](const Expression& output) {
-    return !output.all && std::ranges::any_of(output.columns, [&](const ColumnName& name) {
-      return name == ColumnName{table.alias, "*"} || name == ColumnName{"", table.alias};
-    });
-  });
+// A text that only separates columns is no sign of an entity.
+bool HasFixedText(const KeyRule& rule) {
+  const Names& texts = rule.columns.literals();
+  return !texts.front().empty() || !texts.back().empty() ||
+         std::ranges::any_of(absl::StrJoin(texts, ""), absl::ascii_isalnum);
 }
 
 // Judges one mapping. Mappings with the same finding share a choice.
@@ -136,6 +135,7 @@ class Chooser {
     if (past.mode.mode == Mode::kFastpathOnly) return;
     JudgeKeys(mapping, past);
     Names named = past.record ? JudgeSwitches(mapping, past) : Names();
+    if (past.record) JudgeNewSecrets(mapping, *past.record);
     JudgeNeighbours(mapping, past, named);
     if (!Has(named, "fresh")) JudgeFresh(mapping, past);
     if (!Has(named, "leave_secrets")) JudgeEmbeddedRows(mapping, past);
@@ -229,10 +229,25 @@ class Chooser {
     return named;
   }
 
+  // The rules are the same, but the daemon that made the record knew fewer names of secrets.
+  void JudgeNewSecrets(const Mapping& mapping, const MappingRecord& record) {
+    const auto& facts = record.fingerprint.facts;
+    if (mapping.leave_secrets != true || facts.contains("off") || !facts.contains("rules")) return;
+    const Names secrets = CopiedSecrets(mapping, record);
+    if (secrets.empty()) return;
+    const Relation result = mapping.query ? columns_.Of(mapping).rows.relation : Relation();
+    if (facts.at("rules") != Shape(mapping, result)) return;
+    Add(mapping,
+        absl::StrCat("copies columns that are named like secrets (",
+                     Printable(absl::StrJoin(secrets, ", ")),
+                     "). Name them in `leave`. To keep them, change this line:"),
+        {"leave_secrets = false  # Every reader of the items gets the secrets that `leave` does "
+         "not name."});
+  }
+
   // `protect` and `fresh` belong to the whole table.
   void JudgeNeighbours(const Mapping& mapping, const MappingPast& past, Names& named) {
-    const bool leaves_room = std::ranges::any_of(
-        mapping.key, [](const KeyRule& rule) { return !rule.columns.prefix().empty(); });
+    const bool leaves_room = std::ranges::any_of(mapping.key, HasFixedText);
     if (!leaves_room && !past.filled_by_programs) return;
     Names lines;
     if (mapping.defaulted.protect && !Has(named, "protect")) {
@@ -283,19 +298,20 @@ class Chooser {
          "consistent reads can miss a commit."});
   }
 
-  // No column can be left out of such a value.
+  // A secret that is added later stops the mapping (projector/proof.cc).
   void JudgeEmbeddedRows(const Mapping& mapping, const MappingPast& past) {
     if (!mapping.query || mapping.leave_secrets.has_value()) return;
     if (past.record && past.record->fingerprint.facts.contains("off")) return;
     Names secrets;
-    for (const QueryTable& table : mapping.query->tables) {
-      if (!EmbedsRows(*mapping.query, table)) continue;
-      const MappingSource source = columns_.Of(mapping);
-      for (const SourceTable& each : source.tables) {
-        if (each.relation.schema != table.schema || each.relation.name != table.name) continue;
-        for (const Column& column : each.relation.columns) {
-          if (LooksSecret(column, columns_.types())) secrets.push_back(column.name);
-        }
+    const auto embedded = [&](const QueryTable& table) {
+      return EmbedsRowsOf(*mapping.query, table.schema, table.name);
+    };
+    if (std::ranges::none_of(mapping.query->tables, embedded)) return;
+    const MappingSource source = columns_.Of(mapping);
+    for (const SourceTable& table : source.tables) {
+      if (!EmbedsRowsOf(*mapping.query, table.relation.schema, table.relation.name)) continue;
+      for (const Column& column : table.relation.columns) {
+        if (LooksSecret(column, columns_.types())) secrets.push_back(column.name);
       }
     }
     if (secrets.empty()) return;
@@ -310,6 +326,23 @@ class Chooser {
   SourceColumns columns_;
   std::vector<Finding> findings_;
 };
+
+// Finds the record that a new mapping of a table had under another name.
+absl::StatusOr<std::optional<MappingRecord>> FormerRecord(Records& records, const Names& names,
+                                                          const Mapping& mapping,
+                                                          const api::Table* table) {
+  if (table == nullptr || table->fence_space() == 0) return std::nullopt;
+  const auto sources = ListSources(records.client(), table->space());
+  if (!sources.ok()) return sources.status();
+  for (const TableSource& source : *sources) {
+    if (source.pair != records.pair() || source.consent || Has(names, source.mapping)) continue;
+    absl::StatusOr<std::optional<MappingRecord>> record = records.ReadMapping(source.mapping);
+    if (!record.ok()) return record;
+    const auto facts = record->value_or(MappingRecord()).fingerprint.facts;
+    if (facts.contains("items") && facts.at("items") == FactOfItems(mapping)) return record;
+  }
+  return std::nullopt;
+}
 
 // A restored table has had the pair's rows, and one with fences has them. A consent gives the
 // table's items to the pair.
@@ -335,13 +368,14 @@ std::string Choice::Summary() const {
 }
 
 absl::StatusOr<Choices> OpenChoices(client::Client& client, const PostgresOptions& postgres,
-                                    const PairConfig& config) {
+                                    const PairConfig& config, const Names& only) {
   if (config.mappings.empty()) return Choices();
   const auto tables = client.ListTables().Wait();
   if (!tables.ok()) return ToStatus(tables.failure(), "list the tables");
   Names names;
   for (const Mapping& mapping : config.mappings) names.push_back(mapping.name);
-  auto records = Records(client, config.postgres.slot).ReadMappings(names);
+  Records state(client, config.postgres.slot);
+  auto records = state.ReadMappings(names);
   const bool first_pair = absl::IsFailedPrecondition(records.status());  // No table has records.
   if (first_pair) records = std::vector<std::optional<MappingRecord>>(names.size());
   if (!records.ok()) return records.status();
@@ -351,10 +385,16 @@ absl::StatusOr<Choices> OpenChoices(client::Client& client, const PostgresOption
   Chooser chooser(config, postgres);
   for (size_t i = 0; i < names.size(); ++i) {
     const Mapping& mapping = config.mappings[i];
+    if (!only.empty() && !Has(only, mapping.name)) continue;
     const auto table = std::ranges::find(*tables, mapping.into, &api::Table::name);
     MappingPast past{table == tables->end() ? nullptr : &*table, std::move((*records)[i]),
                      modes->Of(mapping.name)};
     if (past.record && past.record->fingerprint.shape.empty()) past.record.reset();
+    if (!past.record) {
+      auto former = FormerRecord(state, names, mapping, past.table);
+      if (!former.ok()) return former.status();
+      past.record = *std::move(former);
+    }
     const absl::StatusOr<bool> filled = IsFilledByPrograms(client, mapping, past);
     if (!filled.ok()) return filled.status();
     past.filled_by_programs = *filled;

@@ -23,8 +23,10 @@ struct Choice {
 };
 using Choices = std::vector<Choice>;
 
+// `only`: the mappings to judge. Empty: all.
 absl::StatusOr<Choices> OpenChoices(client::Client& client, const PostgresOptions& postgres,
-                                    const PairConfig& config);
+                                    const PairConfig& config,
+                                    const std::vector<std::string>& only = {});
 // The same without asking Fastpath, as if it had no tables.
 absl::StatusOr<Choices> ChoicesOfNewPair(const PostgresOptions& postgres, const PairConfig& config);
 

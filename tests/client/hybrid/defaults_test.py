@@ -115,7 +115,7 @@ class NewMappings(Case):
         self.sql("ALTER TABLE @ ADD password_hash text DEFAULT 'HIDDEN', ADD token_count int DEFAULT 4")
         self.assertIn("named like secrets: password_hash\n", self.daemon.run("check").stdout)
         self.start()
-        self.sql("ALTER TABLE @ ADD api_key text; UPDATE @ SET api_key = 'HIDDEN'")
+        self.sql("ALTER TABLE @ ADD accessToken text; UPDATE @ SET accessToken = 'HIDDEN'")
         self.wait()
         self.assertEqual(self.read(1), {"id": 1, "title": "first", "views": 5000, "token_count": 4})
         self.add("leave_secrets = false")
@@ -131,6 +131,24 @@ class NewMappings(Case):
         self.assertEqual(self.read(1), {"id": 1, "title": "first", "views": 5000, "own_salt": "named"})
         self.add("leave_secrets = false")
         pair.eventually("the secrets are copied", lambda: self.stored().count("HIDDEN") == 3)
+
+    def test_a_later_secret_stops_a_query_of_whole_rows(self):
+        self.make("whole", "")
+        self.edit_config('from = "whole"', 'query = "SELECT w.id, to_jsonb(w) AS whole FROM whole w"')
+        self.start()
+        self.sql("ALTER TABLE @ ADD password_hash text; UPDATE @ SET password_hash = 'HIDDEN'")
+        pair.eventually("the mapping stops", lambda: self.daemon.said("mapping_stopped"))
+        self.assertIn("password_hash", self.daemon.run("status").stdout)
+        self.assertNotIn("HIDDEN", self.stored())
+
+    def test_run_removes_the_secrets_that_load_has_copied(self):
+        self.make("loaded", "leave_secrets = false\n")
+        self.sql("ALTER TABLE @ ADD password_hash text DEFAULT 'HIDDEN'")
+        self.daemon.do("load")
+        self.edit_config("leave_secrets = false", "")
+        self.sql("DELETE FROM @ WHERE id = 2")
+        self.start()
+        self.assertEqual((self.read(2), "HIDDEN" in self.stored()), (None, False))
 
     def test_fastpath_cannot_be_the_only_store_of_items_without_their_secrets(self):
         self.make("moving", "")
@@ -178,7 +196,9 @@ class NewMappings(Case):
 
     def test_a_table_that_may_have_other_items_chooses(self):
         self.make("single", "")
-        self.edit_config(KEY, 'key = { PK = "USER#{id}", SK = "PROFILE" }')
+        self.edit_config(KEY, 'key = { PK = "{id}#USER" }')
+        self.assertEqual(names_in(self.refusal()), ["protect", "fresh"])
+        self.edit_config('"{id}#USER"', '"USER#{id}", SK = "PROFILE"')
         self.assertEqual(names_in(self.refusal()), ["protect", "fresh"])
         self.assertEqual(self.daemon.run("load").returncode, 1)
         self.assert_nothing_made()
@@ -201,6 +221,7 @@ class NewMappings(Case):
         self.make("slips", "protect = true\nfresh = true\n")
         text = self.daemon.config.read_text(encoding="utf-8")
         for key, words in (('id = "${id}"', '"$" before'), ('id = "USER#${id}"', '"$" before'), ('id = "#{id}"', '"#" before'),
+                           ('id = "%{id}"', '"%" before'), ("id = \"'{id}'\"", "its quotes"), ('"id " = "{id}"', "in its name"),
                            ('id = "{id} "', "a space"), ('id = "{id}", at = "{{title}}"', "doubled braces"),
                            ('by = "title", id = "{id}"', "as {title}"), ('by = "T#:title", id = "{id}"', "as {title}")):
             with self.subTest(key):
@@ -251,6 +272,18 @@ class RunningMappings(Case):
         self.assertEqual((self.stored(), self.record()["run"]), (before[0], before[2]["run"]))
         self.update(1, "SET title = :t REMOVE #v", t="mine")
         self.assertNotIn("fresh_pair", self.described())
+
+    def test_a_renamed_mapping_is_not_switched_either(self):
+        self.run_earlier("renamed", "")
+        self.edit_config('name = "renamed"', 'name = "other"\ninto = "renamed"')
+        self.assertEqual(names_in(self.refusal()), ["protect", "fresh", "leave_secrets"])
+
+    def test_a_copied_column_that_now_counts_as_a_secret_needs_a_choice(self):
+        self.run_earlier("wider", "", on="protect = true\nfresh = true\nleave_secrets = true\n")
+        self.daemon.do("check")
+        self.sql("ALTER TABLE @ ADD signing_key text")
+        self.world.fastpath.do("item", "update", "fastpath_pair", "--key", '"wider/mapping/wider"', "--set", 'led=["signing_key", "title"]')
+        self.assertIn("(signing_key). Name them in `leave`", self.refusal())
 
     def test_only_settings_that_would_change_something_are_asked_for(self):
         self.run_earlier("partly", DRAFTS, on="protect = true\nseed_drafts = true\n", secret=False)

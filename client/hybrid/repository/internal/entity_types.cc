@@ -105,7 +105,7 @@ Done EntityTypes::Bind(EntityType& type, Mode mode, std::optional<Postgres>& pos
 Done EntityTypes::Open() {
   if (Done chosen = Choose(); !chosen.ok()) return chosen;
   const absl::StatusOr<Choices> open =
-      OpenChoices(stores_.fastpath, stores_.postgres, stores_.config);
+      OpenChoices(stores_.fastpath, stores_.postgres, stores_.config, stores_.options.entities);
   if (!open.ok()) return ErrorOf(open.status());
   if (!open->empty()) return Error{ErrorClass::kInvalid, std::string(RefusalOf(*open).message())};
   const std::string& pair = stores_.config.postgres.slot;
