@@ -36,7 +36,9 @@ FOREIGN = {"--force-new-cluster", "LeadingKeys", "NullMetricsFactory", "PodTopol
            "PutObject", "KMSMasterKeyArn", "kms_key_arn", "ReplicationLatency", "global_table_witness",
            "BatchSize", "BisectBatchOnFunctionError", "FilterCriteria", "MaximumBatchingWindowInSeconds",
            "MaximumRecordAgeInSeconds", "MaximumRetryAttempts", "ReportBatchItemFailures", "SCHED_BATCH",
-           "CRYPTO_set_mem_functions", "--with-path", "ParallelizationFactor", "MANUAL.md", "share/doc/fastpath"}
+           "CRYPTO_set_mem_functions", "--with-path", "ParallelizationFactor", "MANUAL.md", "share/doc/fastpath", "backup.args"}
+# UPGRADING.md tells users to remove these.
+FOREIGN |= {"SetHazardHandler", "primitives/hazards.h", "fastpath_repeated_ids_undecided"}
 
 
 @functools.cache

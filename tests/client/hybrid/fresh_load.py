@@ -47,7 +47,7 @@ protect = true
 {more}
 """ for name, more in {
     "notes": 'from = "public.notes"\nfresh = true',
-    "control": 'from = "public.notes"',
+    "control": 'from = "public.notes"\nfresh = false',
     "pages": 'query = "SELECT n.owner, n.slot, n.version, a.version AS author FROM notes n JOIN authors a ON a.id = n.owner"\n'
              'fresh = true'}.items())
 

@@ -305,7 +305,7 @@ class Proof(unittest.TestCase):
                 self.active_daemon().do("backfill", "--no-wait", mapping)
 
     def migrate(self, sql: str) -> None:
-        """Fresh reads may overlook a migration until the daemon has noticed it, so the writers pause for that."""
+        """The writers pause, since the migration changes the versions that they judge."""
         daemon = self.active_daemon()
         before = daemon.count("backfill_needed")
         self.load.stop()

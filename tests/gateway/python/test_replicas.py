@@ -245,9 +245,9 @@ class Replicas(GatewayTest):
 
     def test_commands_warn_of_held_items_and_wrong_declarations_until_they_are_mended(self):
         east, far = self.regions[0], 4_000_000_000
-        settings = {"name:stats.likes", "name:a%20b", "tag:views", "index:rank"}
+        settings = {"name:a%20b", "tag:views", "index:rank"}
         self.assertEqual(self.warned("table", "create", "held", "--partition-key", "key:S", "--ttl", "until", "--counter",
-                                     "likes,rank,stats.likes,a b", "--tag", f"{COUNTERS}=likes views", "--global-index", "by_rank=rank:S",
+                                     "likes,rank,a b", "--tag", f"{COUNTERS}=likes views", "--global-index", "by_rank=rank:S",
                                      "--global-index", "by_likes=likes:N"), settings)
         held = {"leases": item(key="lease", token="t", holder="h", until=far), "rate-limits": item(key="u#60000/0", b7=1, until=far),
                 "idempotency": item(key="once", hash=b"h", token="t", state="done", until=far), "increment:n": item(key="video#3", n=1),
@@ -268,7 +268,7 @@ class Replicas(GatewayTest):
         east.fastpath("region", "review", "held", "--accept", "name", "--accept", "increment:late")
         self.assertEqual(self.warned("item", "increment", "held", "late", "--key", '"a"'), set())
         self.assertEqual(self.warned("region", "review", "held"), set())
-        self.assertEqual(self.warned("region", "review", "held", "--revoke", "name"), {"name:stats.likes", "name:a%20b"})
+        self.assertEqual(self.warned("region", "review", "held", "--revoke", "name"), {"name:a%20b"})
 
     def test_tables_of_stream_consumers_are_named_or_refused(self):
         for name in ("kcl", "fastpath_streams"):

@@ -15,7 +15,7 @@ from stack import BIN, NO_LIMITS, PG_BIN, Stack, effort, eventually, request
 from watched import RULES, Prometheus, repeating
 
 BIKES = json.dumps({"team": "demo", "id": "bikes"})
-PLAIN_MAPPING = '[[mapping]]\nname = "plain"\nfrom = "public.plain"\nkey = { id = "{id}" }\n'
+PLAIN_MAPPING = '[[mapping]]\nname = "plain"\nfrom = "public.plain"\nkey = { id = "{id}" }\nprotect = false\n'
 
 
 @contextlib.contextmanager
@@ -41,7 +41,7 @@ class AlertsTest(unittest.TestCase):
     def setUpClass(cls):
         stack.start()
         stack.sql("CREATE TABLE plain (id int PRIMARY KEY, n int)")
-        config = stack.config.read_text(encoding="utf-8").replace("protect = true\nfresh = true", "owed_limit_bytes = 70000")
+        config = stack.config.read_text(encoding="utf-8") + "protect = false\nowed_limit_bytes = 70000\n"
         config += "\n[verify]\nrows_per_second = 0\n"  # It would repair the planted items.
         stack.config.write_text(config + PLAIN_MAPPING, encoding="utf-8")
         stack.kill("pair", signal.SIGTERM)
