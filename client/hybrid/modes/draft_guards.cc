@@ -27,13 +27,14 @@ SELECT argument[2], pg_catalog.format('"%s"."%s"', pg_catalog.replace(nspname, '
 FROM pg_catalog.pg_trigger JOIN pg_catalog.pg_proc p ON p.oid = tgfoid
   JOIN pg_catalog.pg_class c ON c.oid = tgrelid JOIN pg_catalog.pg_namespace n ON n.oid = relnamespace,
   pg_catalog.string_to_array(pg_catalog.encode(tgargs, 'escape'), E'\\000') argument
-WHERE proname = 'refuse_drafts' AND tgparentid = 0 AND argument[1] = $0 GROUP BY 1, 2, 3, 4)";
+WHERE pg_catalog.starts_with(proname, 'fastpath_drafts_') AND tgparentid = 0 AND argument[1] = $0
+GROUP BY 1, 2, 3, 4)";
 
 // The table's owner, unless the role can guard the table.
 constexpr char kGuardOwnerQuery[] = R"(
-SELECT CASE WHEN NOT pg_catalog.pg_has_role(relowner, 'USAGE') OR NOT coalesce((
-    SELECT pg_catalog.has_schema_privilege(own.oid, 'CREATE') OR EXISTS (
-      SELECT FROM pg_catalog.pg_proc WHERE pronamespace = own.oid AND proname = 'refuse_drafts')
+SELECT CASE WHEN NOT pg_catalog.pg_has_role(relowner, 'USAGE')
+  OR NOT pg_catalog.has_schema_privilege(relowner, n.oid, 'CREATE') AND NOT coalesce((
+    SELECT pg_catalog.has_schema_privilege(own.oid, 'CREATE')
     FROM pg_catalog.pg_namespace own WHERE own.nspname = 'fastpath_pair'),
     pg_catalog.has_database_privilege(pg_catalog.current_database(), 'CREATE'))
   THEN pg_catalog.pg_get_userbyid(relowner) END

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/substitute.h"
@@ -48,17 +49,19 @@ IF pg_catalog.to_regprocedure('fastpath_pair.refuse()') IS NULL THEN
 END IF; END $do$)";
 
 // The arguments are the pair, the mapping, the digest of the columns, 'direct' or 'nested', and the
-// columns. The trigger does not depend on them, so they can be dropped or retyped. A foreign key's
-// action runs in a trigger, so its statement is nested. Never-change: the first three arguments.
-constexpr char kRefuseDraftsFunction[] = R"(DO $do$ BEGIN
-IF NOT EXISTS (SELECT FROM pg_catalog.pg_proc WHERE proname = 'refuse_drafts'
-    AND pronamespace = 'fastpath_pair'::pg_catalog.regnamespace) THEN
-  CREATE FUNCTION fastpath_pair.refuse_drafts() RETURNS trigger LANGUAGE plpgsql AS $$
+// columns. The trigger does not depend on them, so they can be dropped or retyped; then the quick
+// comparison, $0, may fail. A foreign key's action runs in a trigger, so its statement is nested.
+// Never-change: the first three arguments.
+constexpr char kRefuseDraftsBody[] = R"(
   DECLARE draft record; changed boolean; BEGIN
+    BEGIN
+      IF NOT $0 THEN RETURN NULL; END IF;
+    EXCEPTION WHEN undefined_column OR datatype_mismatch THEN NULL;
+    END;
     FOR draft IN SELECT attname, attnum FROM pg_catalog.pg_attribute
         WHERE attrelid = TG_RELID AND attname = ANY (TG_ARGV[4:]::name[]) LOOP
       EXECUTE pg_catalog.format(
-        'SELECT pg_catalog.record_image_ne(ROW(($1).%1$I), ROW(($2).%1$I))', draft.attname)
+        'SELECT pg_catalog.record_image_ne(ROW(($$1).%1$$I), ROW(($$2).%1$$I))', draft.attname)
         INTO changed USING OLD, NEW;
       CONTINUE WHEN NOT changed;
       CONTINUE WHEN TG_ARGV[3] = 'nested' AND EXISTS (SELECT FROM pg_catalog.pg_constraint
@@ -71,8 +74,25 @@ IF NOT EXISTS (SELECT FROM pg_catalog.pg_proc WHERE proname = 'refuse_drafts'
         SCHEMA = TG_TABLE_SCHEMA, TABLE = TG_TABLE_NAME, COLUMN = draft.attname;
     END LOOP;
     RETURN NULL;
-  END $$;
-END IF; END $do$;)";
+  END)";
+
+// The function, $0, belongs to the owner of its table, $1, who can then replace it.
+constexpr char kRefuseDraftsFunction[] = R"(DECLARE heir pg_catalog.regrole := (
+  SELECT relowner FROM pg_catalog.pg_class WHERE oid = $1::pg_catalog.regclass); BEGIN
+  CREATE OR REPLACE FUNCTION $0() RETURNS trigger LANGUAGE plpgsql AS $2;
+  BEGIN
+    EXECUTE pg_catalog.format('ALTER FUNCTION %s() OWNER TO %s', $3, heir);
+  EXCEPTION WHEN insufficient_privilege THEN NULL;
+  END;
+END)";
+
+// The table's schema, if its owner may create a function there.
+constexpr char kSchemaOfGuardQuery[] = R"(
+SELECT pg_catalog.quote_ident(nspname)
+FROM pg_catalog.pg_class JOIN pg_catalog.pg_namespace n ON n.oid = relnamespace
+WHERE pg_catalog.format('"%s"."%s"', pg_catalog.replace(nspname, '"', '""'),
+    pg_catalog.replace(relname, '"', '""')) = $0
+  AND pg_catalog.has_schema_privilege(relowner, n.oid, 'CREATE'))";
 
 // The name of each trigger of that guard, its kind, and its condition on pg_trigger_depth().
 struct DraftTrigger {
@@ -108,6 +128,13 @@ std::string AnyChanges(const std::vector<std::string>& columns) {
   return absl::StrCat("pg_catalog.record_image_ne(ROW(", row("OLD."), "), ROW(", row("NEW."), "))");
 }
 
+// Between dollars, with a tag that the text does not have.
+std::string AsBlock(const std::string& text) {
+  std::string tag = "$sql$";
+  while (absl::StrContains(text, tag)) tag.insert(1, "_");
+  return absl::StrCat(tag, text, tag);
+}
+
 // A query for the table and all its partitions.
 std::string WithPartitions(const Postgres& postgres, const std::string& table) {
   return absl::Substitute(
@@ -127,6 +154,14 @@ std::string DigestOfColumns(std::vector<std::string> columns) {
 std::string Guards::Prefix(Guard guard) const {
   return absl::StrCat("fastpath_", RuleOf(guard).name, "_",
                       absl::Hex(model::XxHash64(pair_ + "/" + entity_, 0)), "_");
+}
+
+// Beside its table if possible, so that a dump of that schema has it.
+std::string Guards::FunctionOfDrafts(const std::string& table) const {
+  const absl::StatusOr<Rows> own = postgres_.Query(
+      absl::Substitute(kSchemaOfGuardQuery, postgres_.Quote(table)), "find the schema of a table");
+  const std::string schema(own.ok() && own->size() > 0 ? own->text(0, 0) : "fastpath_pair");
+  return absl::StrCat(schema, ".", Prefix(Guard::kDrafts), "refuse");
 }
 
 std::string Guards::Action(Guard guard) const {
@@ -159,14 +194,18 @@ std::string Guards::SqlToGuardDrafts(const std::string& table,
                                      const std::vector<std::string>& columns) const {
   std::string names;
   for (const std::string& column : columns) absl::StrAppend(&names, ", ", postgres_.Quote(column));
-  std::string sql = kRefuseDraftsFunction;
+  const std::string function = FunctionOfDrafts(table);
+  const std::string body = AsBlock(absl::Substitute(kRefuseDraftsBody, AnyChanges(columns)));
+  const std::string make = absl::Substitute(kRefuseDraftsFunction, function, postgres_.Quote(table),
+                                            body, postgres_.Quote(function));
+  std::string sql = absl::StrCat("DO ", AsBlock(make), ";");
   for (const DraftTrigger& trigger : kDraftTriggers) {
     const std::string when = absl::StrCat(UnlessPassed(RuleOf(Guard::kDrafts)), " AND ",
                                           UnlessPassed(RuleOf(Guard::kReadOnly)),
                                           " AND pg_catalog.pg_trigger_depth() ", trigger.depth);
-    const std::string action = absl::Substitute("fastpath_pair.refuse_drafts($0, $1, '$2', '$3'$4)",
-                                                postgres_.Quote(pair_), postgres_.Quote(entity_),
-                                                DigestOfColumns(columns), trigger.kind, names);
+    const std::string action =
+        absl::Substitute("$0($1, $2, '$3', '$4'$5)", function, postgres_.Quote(pair_),
+                         postgres_.Quote(entity_), DigestOfColumns(columns), trigger.kind, names);
     absl::StrAppend(&sql, "\n",
                     SqlOfTrigger(Prefix(Guard::kDrafts) + trigger.name, "AFTER UPDATE", table,
                                  "ROW", when, action));
@@ -175,10 +214,12 @@ std::string Guards::SqlToGuardDrafts(const std::string& table,
 }
 
 std::string Guards::SqlToUnguardDrafts(const std::string& table) const {
-  return absl::StrJoin(kDraftTriggers, " ", [&](std::string* out, const DraftTrigger& trigger) {
-    absl::StrAppend(out, "DROP TRIGGER IF EXISTS ", Prefix(Guard::kDrafts), trigger.name, " ON ",
-                    table, ";");
-  });
+  std::string sql;
+  for (const DraftTrigger& trigger : kDraftTriggers) {
+    absl::StrAppend(&sql, "DROP TRIGGER IF EXISTS ", Prefix(Guard::kDrafts), trigger.name, " ON ",
+                    table, "; ");
+  }
+  return absl::StrCat(sql, "DROP FUNCTION IF EXISTS ", FunctionOfDrafts(table), ";");
 }
 
 absl::Status Guards::Set(Guard guard, const std::string& table,
@@ -206,9 +247,12 @@ absl::Status Guards::Set(Guard guard, const std::string& table,
 
 absl::Status Guards::Remove(Guard guard) {
   constexpr char kFind[] = R"(SELECT t,
-  pg_catalog.string_agg(pg_catalog.format('DROP TRIGGER %I ON %s;', tgname, t), ' '),
+  pg_catalog.string_agg(pg_catalog.format('DROP TRIGGER %I ON %s;', tgname, t), ' ')
+    || COALESCE(pg_catalog.max('DROP FUNCTION ' || tgfoid::pg_catalog.regprocedure)
+      FILTER (WHERE pg_catalog.starts_with(proname, $0)), ''),
   pg_catalog.string_agg(pg_catalog.format('ALTER TABLE %s DISABLE TRIGGER %I;', t, tgname), ' ')
-FROM pg_catalog.pg_trigger, CAST(tgrelid AS pg_catalog.regclass) t
+FROM pg_catalog.pg_trigger JOIN pg_catalog.pg_proc p ON p.oid = tgfoid,
+  CAST(tgrelid AS pg_catalog.regclass) t
 WHERE tgparentid = 0 AND pg_catalog.starts_with(tgname, $0) GROUP BY t)";
   const absl::StatusOr<Rows> found =
       postgres_.Query(absl::Substitute(kFind, postgres_.Quote(Prefix(guard))), "look for triggers");

@@ -41,13 +41,14 @@ class Guards {
                    const std::vector<std::string>& columns = {});
   absl::Status Remove(Guard guard);  // From all tables that have it.
 
-  // The statements of Guard::kDrafts, for a table's owner. The first needs the pair's schema.
+  // The statements of Guard::kDrafts, for a table's owner. The first may need the pair's schema.
   std::string SqlToGuardDrafts(const std::string& table,
                                const std::vector<std::string>& columns) const;
   std::string SqlToUnguardDrafts(const std::string& table) const;
 
  private:
   std::string Prefix(Guard guard) const;
+  std::string FunctionOfDrafts(const std::string& table) const;
   std::string Action(Guard guard) const;
   absl::Status Alter(const std::string& table, const std::string& sql);
 
