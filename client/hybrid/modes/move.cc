@@ -68,6 +68,10 @@ class Move {
   absl::Status TakeNewColumns() {
     const absl::StatusOr<api::Table> target = session_.Describe(mapping_.into);
     if (!target.ok()) return target.status();
+    if (target->write_behind().items() && !target->write_behind().unfed() &&
+        request_.to == Mode::kFastpath) {
+      if (absl::Status left = CheckNoNewSecret(*table_); !left.ok()) return left;
+    }
     const std::vector<std::string> names = NewAttributes(*table_, *target);
     if (names.empty()) return absl::OkStatus();
     session_.Say(absl::StrCat("writing new columns behind: ", absl::StrJoin(names, ", ")));

@@ -119,7 +119,7 @@ absl::Status FeedWriters::CheckColumns() {
   const Writer& writer = writers_.front();
   if (writer.table == nullptr) return writer.failure;
   const std::vector<std::string> names = NewAttributes(*writer.table, target_);
-  if (names.empty()) return status;
+  if (names.empty()) return CheckNoNewSecret(*writer.table);
   return absl::FailedPreconditionError(absl::StrCat(
       "new columns are not written behind (", absl::StrJoin(names, ", "),
       "): run `fastpath-pair mode ", writer.mapping->name, " fastpath`, or name them in `leave`"));

@@ -5,6 +5,8 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/rows/items.h"
 #include "client/hybrid/state/records.h"
 #include "client/hybrid/write_behind/row_statements.h"
@@ -75,6 +77,16 @@ std::vector<std::string> NewAttributes(const EntityTable& table, const api::Tabl
       names.push_back(field.attribute);
   }
   return names;
+}
+
+absl::Status CheckNoNewSecret(const EntityTable& table) {
+  const std::vector<std::string>& left = table.binding().mapping.left_secrets();
+  if (left.empty()) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      absl::StrCat("new columns are not written behind, since they are named like secrets (",
+                   Printable(absl::StrJoin(left, ", ")),
+                   "): set leave_secrets = false and run `fastpath-pair mode ",
+                   table.mapping().name, " fastpath`, or name them in `leave`"));
 }
 
 absl::Status WriteAttributes(client::Client& client, Postgres& postgres, const EntityTable& table,
