@@ -166,7 +166,7 @@ absl::Status Drop(const PairConfig& config, const DropCommand& command) {
   }
   const absl::StatusOr<std::vector<Mapping>> mappings = OwnMappings(*client, config);
   if (!mappings.ok()) return mappings.status();
-  const absl::StatusOr<std::vector<std::string>> ended = EndDrafts(*client, *mappings);
+  const absl::StatusOr<std::vector<std::string>> ended = EndDrafts(*client, config, *mappings);
   if (!ended.ok()) return ended.status();
   for (const std::string& table : *ended) Say(absl::StrCat("ended write-behind of ", table));
   if (!ended->empty()) {

@@ -20,6 +20,7 @@
 #include "client/hybrid/workers/worker.h"
 #include "client/hybrid/write_behind/backlog.h"
 #include "client/hybrid/write_behind/draft_gate.h"
+#include "client/hybrid/write_behind/end_drafts.h"
 #include "client/hybrid/write_behind/ended_table.h"
 #include "client/hybrid/write_behind/slot_deletions.h"
 #include "client/hybrid/write_behind/table_feed.h"
@@ -190,7 +191,9 @@ Exit RunOwed(const OwedCommand& command) {
     std::puts(BacklogLine(table.name(), *backlog, command.json || command.discard).c_str());
     if (backlog->aside > 0 || (command.write && backlog->waiting > 0)) exit = kRefused;
   }
-  return exit;
+  if (!command.mappings.empty()) return exit;
+  const absl::Status stranded = CheckNothingStranded(*client, *config);
+  return stranded.ok() ? exit : Refused(stranded);
 }
 
 }  // namespace

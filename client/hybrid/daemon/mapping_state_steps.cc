@@ -160,8 +160,11 @@ MappingState::Step MappingState::Copy(const Stream& stream, MappingRecord record
   // The first snapshot's position replaces it.
   if (old) record.sweep = std::max(record.sweep, {Position{stream.generation}});
   if (record.seeded.empty()) record.seeded = SeededOf(record_, *mapping_);
-  const Names seeded = StillSeeded(record, stream.unbroken_since);
+  Names seeded = StillSeeded(record, stream.unbroken_since);
+  seeded.insert(seeded.end(), record.once_seeded.begin(), record.once_seeded.end());
   record.seeded = SeededNames(*mapping_);
+  record.once_seeded = NamesWithout(seeded, record.seeded);
+  if (record.once_seeded.size() > kRetiredLimit) record.once_seeded.resize(kRetiredLimit);
   if (old)
     std::erase_if(record.seeded, [&](const std::string& name) { return !Has(seeded, name); });
   record.doubts_drafts &= old && mapping_->EndsDrafts() && !record.seeded.empty();
@@ -202,6 +205,8 @@ Blindness MappingState::BlindnessOf(const Stream& stream) const {
   if (!mapping_->EndsDrafts()) return Blindness::kNone;
   if (record_.generation != stream.generation || record_.space != space_)
     return Blindness::kAllRows;
+  if (NamesWithout(record_.once_seeded, SeededNames(*mapping_)) != record_.once_seeded)
+    return Blindness::kAllRows;  // A draft is back, and SQL may have written its column.
   if (record_.gap.end != 0 && suspended_by_ == proof_) return Blindness::kNone;
   const Blindness found = BlindnessSince(record_.fingerprint, *proof_, stream.is_empty);
   const bool stopped = record_.state == MappingRecord::State::kStopped;
@@ -223,7 +228,9 @@ void MappingState::OpenGap(const Stream& stream, Blindness blindness, MappingRec
   if (blindness == Blindness::kNone || !mapping_->EndsDrafts()) return;
   AdvanceKnownRows(stream);
   const uint32_t first = record.doubts_drafts ? record.gap.first : known_before_;
-  record.gap = {.first = blindness == Blindness::kAllRows ? RestoredBefore(stream) : first};
+  record.gap = blindness == Blindness::kAllRows
+                   ? StreamGap{.first = RestoredBefore(stream), .loaded = true}
+                   : StreamGap{.first = first, .loaded = record.doubts_drafts && record.gap.loaded};
   record.doubts_drafts = true;
 }
 

@@ -19,6 +19,7 @@
 #include "client/hybrid/state/mode.h"
 #include "client/hybrid/state/replaced_drafts.h"
 #include "client/hybrid/workers/worker.h"
+#include "client/hybrid/write_behind/end_drafts.h"
 #include "partition/model/json.h"
 
 namespace fastpath::hybrid {
@@ -165,7 +166,11 @@ absl::Status ReadOwing(client::Client& client, const PairConfig& config, PairSta
     if (backlog.ok()) owing.backlog = *backlog;
     failure = backlog.status();
   }
-  return failure;
+  if (!failure.ok()) return failure;
+  const absl::Status stranded = CheckNothingStranded(client, config);
+  if (!absl::IsFailedPrecondition(stranded)) return stranded;
+  status.bulletin.warnings.push_back(Words(stranded));
+  return absl::OkStatus();
 }
 
 client::Item KeyItemOf(const api::Table& table, const client::Key& key) {

@@ -5,13 +5,16 @@
 //   items         # the source's name, the target and the key; absent in older records
 //   key           the target and the key, with `delete_ends_drafts`; absent in older records
 //   drafts        # the versions of the drafts' columns; present with `key`
-//   off           the defaults that the mapping goes without (rows/choices.h); absent in older
-//   records secrets       # the columns of a query that stay out by default, if there are any order
-//   # the columns by which a copy reads the rows tables        # the tables' OIDs; of a query also
-//   the versions of their names, and of functions timeline      only of a query meaning       # the
-//   functions and settings that a query uses; absent in older records links         # the versions
-//   of the rows that attach the fingerprint's partitions labels        # the versions of the
-//   fingerprint's labels published T   the ids of the publication and of the table's entry in it
+//   draft #NAME   the number and version of a draft's column; absent in older records
+//   off           the defaults that it goes without (rows/choices.h); absent in older records
+//   secrets       # the columns of a query that stay out by default, if there are any
+//   order         # the columns by which a copy reads the rows
+//   tables        # the tables' OIDs; of a query also the versions of their names, and of functions
+//   timeline      only of a query
+//   meaning       # the functions and settings that a query uses; absent in older records
+//   links         # the versions of the rows that attach the fingerprint's partitions
+//   labels        # the versions of the fingerprint's labels
+//   published T   the ids of the publication and of the table's entry in it
 //   file T        the table's file
 //   last T        its highest column number
 //   unique T      the unique indexes of the key; not of a query
@@ -89,12 +92,25 @@ std::string ColumnFact(const Family::Attribute& attribute) {
                              attribute.generated != 0 ? attribute.default_id : 0));
 }
 
+std::string DraftFactOf(const Family::Attribute& attribute) {
+  return "draft " + Hashed(attribute.column.name);
+}
+
+void AddFilledFact(const Family& family, const Family::Attribute& attribute, Facts& facts) {
+  if (!attribute.filled) return;
+  facts[absl::StrCat("filled ", family.table().id, " ", attribute.number)] =
+      absl::StrCat(attribute.default_id, " ", family.toast);
+}
+
 void AddDraftFacts(const Proof& proof, Facts& facts) {
   const Mapping& mapping = proof.rules->mapping();
   facts["key"] = Shape(OnlyKeyOf(mapping), Relation());
   std::string versions;
   for (const Family::Attribute& attribute : proof.catalogue.families.front().columns) {
-    if (mapping.WritesColumnBehind(attribute.column.name)) versions += attribute.version + ",";
+    if (!mapping.WritesColumnBehind(attribute.column.name)) continue;
+    versions += attribute.version + ",";
+    facts[DraftFactOf(attribute)] = absl::StrCat(attribute.number, " ", attribute.version);
+    AddFilledFact(proof.catalogue.families.front(), attribute, facts);
   }
   facts["drafts"] = Hashed(versions);
 }
@@ -112,8 +128,7 @@ void AddTableFacts(const Proof& proof, size_t place, Facts& facts) {
     if (!Has(use.read, attribute.column.name)) continue;
     const std::string column = absl::StrCat(table, " ", attribute.number);
     facts["column" + column] = ColumnFact(attribute);
-    if (attribute.filled)
-      facts["filled" + column] = absl::StrCat(attribute.default_id, " ", family.toast);
+    AddFilledFact(family, attribute, facts);
     facts["version" + column] = attribute.version;
   }
 }
@@ -132,6 +147,7 @@ class TableComparison {
     // PostgreSQL refuses SET UNLOGGED only for tables that a publication lists.
     if (Rewritten() && !family_.entry.listed) return absl::StrCat(table, " was rewritten");
     if (LostUniqueness()) return absl::StrCat("the unique index of ", table, " is another one");
+    if (!KeptDrafts()) return absl::StrCat("the column of a draft in ", table, " was rewritten");
     const int last = NumberOf<int>(FactOf(before_, Name("last")));
     for (int number = 1; number <= family_.last_column; ++number) {
       if (number <= last ? KeptValues(number) : IsNullInOldRows(number)) continue;
@@ -151,6 +167,16 @@ class TableComparison {
       const bool text = each.column.type == oid::kText || each.column.type == oid::kVarchar;
       return !Rewritten() && (!Differs(Name("column", each.number)) ||
                               (text && (Had(each, oid::kText) || Had(each, oid::kVarchar))));
+    });
+  }
+
+  // As KeptValues. Another column may also have taken the name.
+  bool KeptDrafts() const {
+    return std::ranges::all_of(family_.columns, [&](const Family::Attribute& each) {
+      const std::string name = DraftFactOf(each);
+      if (!before_.contains(name) || !now_.contains(name) || !Differs(name)) return true;
+      return NumberOf<int>(FactOf(before_, name)) == each.number &&
+             (!Rewritten() || WasVacuumed(each));
     });
   }
 
@@ -343,7 +369,8 @@ Blindness BlindnessSince(const Fingerprint& before, const Proof& proof, IsEmpty 
   if (differs("tables") || (differs("rules") && differs("key"))) return Blindness::kAllRows;
   const TableComparison table(before.facts, now, proof.catalogue.families.front(),
                               proof.uses.front());
-  if (!table.KeptKeys() || MayHaveGainedRows(before, proof, is_empty)) return Blindness::kAllRows;
+  if (!table.KeptKeys() || !table.KeptDrafts() || MayHaveGainedRows(before, proof, is_empty))
+    return Blindness::kAllRows;
   return table.MayHaveLeftStream() ? Blindness::kLaterRows : Blindness::kNone;
 }
 

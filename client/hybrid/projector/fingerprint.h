@@ -24,7 +24,8 @@ using IsEmpty = absl::FunctionRef<bool(const Family::Member&)>;
 std::string WhyDistrusted(const Fingerprint& before, const Proof& proof, uint32_t timeline,
                           IsEmpty is_empty);
 
-// The rows that may have got their key without an INSERT or a changed key in the stream.
+// The rows that may have got their key without an INSERT or a changed key in the stream, or
+// whose drafts' columns may have been rewritten.
 enum class Blindness : uint8_t {
   kNone,
   kLaterRows,  // Only rows that were written since: the stream had a gap.

@@ -68,10 +68,11 @@ MappingRecord MappingOf(const Item& item) {
   record.expected = NumberAt(item, "expected");
   record.reason = TextAt(item, "reason");
   record.seeded = TextsAt(item, "seeded");
+  record.once_seeded = TextsAt(item, "once_seeded");
   record.doubts_drafts = TruthAt(item, "doubts_drafts");
   if (record.doubts_drafts) {  // Earlier releases leave these attributes behind.
     record.gap = {static_cast<uint32_t>(NumberAt(item, "gap_first")), NumberAt(item, "gap_end"),
-                  TextAt(item, "gap_snapshot")};
+                  TextAt(item, "gap_snapshot"), TruthAt(item, "gap_loaded")};
   }
   record.secrets = TextsAt(item, "secrets");
   record.whole = TruthAt(item, "whole");
@@ -266,8 +267,16 @@ absl::StatusOr<std::vector<std::optional<MappingRecord>>> Records::ReadMappings(
 }
 
 absl::StatusOr<std::vector<std::string>> Records::ListFollowed() {
+  return ListMappings(Attr("state") != kStates[2]);
+}
+
+absl::StatusOr<std::vector<std::string>> Records::ListMappings() {
+  return ListMappings(client::AttrExists("space"));
+}
+
+absl::StatusOr<std::vector<std::string>> Records::ListMappings(const client::Condition& filter) {
   const std::string prefix = MappingName("");
-  absl::StatusOr<std::vector<std::string>> names = List(prefix, Attr("state") != kStates[2]);
+  absl::StatusOr<std::vector<std::string>> names = List(prefix, filter);
   if (!names.ok()) return names;
   for (std::string& name : *names) name.erase(0, prefix.size());
   return names;
@@ -346,8 +355,10 @@ absl::Status Records::Begin(const std::string& name, MappingRecord& record) {
                                 {"prefixes", TextList(record.prefixes)},
                                 {"expected", record.expected},
                                 {"seeded", TextList(record.seeded)},
+                                {"once_seeded", TextList(record.once_seeded)},
                                 {"doubts_drafts", record.doubts_drafts},
                                 {"gap_first", record.gap.first},
+                                {"gap_loaded", record.gap.loaded},
                                 {"gap_end", record.gap.end},
                                 {"gap_snapshot", record.gap.snapshot},
                                 {"secrets", TextList(record.secrets)},
@@ -403,6 +414,7 @@ absl::Status Records::Finish(const std::string& name, const MappingRecord& recor
                                   .Set("seeded", TextList(record.seeded))
                                   .Remove("doubts_drafts")
                                   .Remove("gap_first")
+                                  .Remove("gap_loaded")
                                   .Remove("gap_end")
                                   .Remove("gap_snapshot")
                                   .Remove("repair")
@@ -425,6 +437,7 @@ absl::Status Records::Stop(const std::string& name, MappingRecord& record) {
       .Set("seeded", TextList(record.seeded))
       .Set("doubts_drafts", record.doubts_drafts)
       .Set("gap_first", record.gap.first)
+      .Set("gap_loaded", record.gap.loaded)
       .Remove("gap_end")
       .Remove("gap_snapshot")
       .Set("cause", record.cause)

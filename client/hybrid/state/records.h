@@ -12,8 +12,8 @@
 //                           verified: N, differences: N, drifted: BOOL, facts: L of S,
 //                           tolerated: L of S, cause: S, repair: S, prefixes: L of S,
 //                           retired: L of S, seeded: L of S, doubts_drafts: BOOL, secrets: L of S,
-//                           gap_first: N, gap_end: N, gap_snapshot: S, truncated_until: B,
-//                           overwrote: N}
+//                           gap_first: N, gap_end: N, gap_snapshot: S, gap_loaded: BOOL,
+//                           truncated_until: B, overwrote: N, once_seeded: L of S}
 //   PAIR/aside/NAME/ROW    {mapping: S, row: S, position: B, reason: S, partition: N, sort: N,
 //                           place: B, values: L of N, item: L, value_places: B}
 //   PAIR/status            bulletin.h
@@ -22,6 +22,7 @@
 //   PAIR/consent/NAME      state/consents.h
 //   PAIR/clones            setup/clone_guard.h
 //   PAIR/replaced          state/replaced_drafts.h
+//   PAIR/reused/...        write_behind/same_rows.h
 //   PAIR/guarded           modes/draft_guards.h
 //   PAIR/modes             state/mode.h
 //   PAIR/compare...        state/compared.h
@@ -127,6 +128,7 @@ struct MappingRecord {
   // Drafts and their columns. Unless it is owed, such a draft came from PostgreSQL or arrived
   // there.
   std::vector<std::string> seeded;
+  std::vector<std::string> once_seeded;  // These have left the file, so SQL had their columns.
   bool doubts_drafts = false;  // The copy seeds those anew, since a key may have another row now.
   StreamGap gap;               // Only with `doubts_drafts`.
   std::vector<std::string> secrets;  // Columns that came to look like secrets, and need a warning.
@@ -214,6 +216,8 @@ class Records {
       const std::vector<std::string>& names);
   // Returns the names of the mappings that are not stopped.
   absl::StatusOr<std::vector<std::string>> ListFollowed();
+  // Also those that have left the file.
+  absl::StatusOr<std::vector<std::string>> ListMappings();
   absl::StatusOr<std::vector<TableWriter>> ListWriters();
   // Returns another pair with a running mapping into the table of this space, or "".
   absl::StatusOr<std::string> OtherPairOf(uint32_t space);
@@ -245,6 +249,7 @@ class Records {
   std::string LeaseName() const { return pair_ + "/lease"; }
 
  private:
+  absl::StatusOr<std::vector<std::string>> ListMappings(const client::Condition& filter);
   client::Key KeyOf(const std::string& name) const { return client::Key(kPairTable, name); }
   absl::StatusOr<std::vector<std::string>> List(const std::string& prefix,
                                                 const client::Condition& filter);

@@ -8,6 +8,7 @@
 #include "client/hybrid/projector/reread.h"
 #include "client/hybrid/rows/origins.h"
 #include "client/hybrid/write_behind/row_statements.h"
+#include "client/hybrid/write_behind/same_rows.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -57,6 +58,16 @@ absl::StatusOr<std::vector<bool>> DeletedKeys::HaveRows(const Places& places) {
 
 absl::Status DeletedKeys::Begin(std::vector<bool>& tainted) {
   if (!table_.mapping().EndsDrafts()) return absl::OkStatus();
+  if (absl::Status status = Mark(tainted); !status.ok()) return status;
+  std::vector<client::Key> reused;
+  for (size_t i = 0; i < requests_.size(); ++i) {
+    if (tainted[i] && (!requests_[i]->gone || std::ranges::binary_search(replaced_, i)))
+      reused.push_back(requests_[i]->key);
+  }
+  return RetriedForMarks(NoteReusedKeys(client_, table_.mapping(), reused));
+}
+
+absl::Status DeletedKeys::Mark(std::vector<bool>& tainted) {
   const std::string target = OriginTarget(table_.mapping());
   std::vector<client::OwedRow> items;
   for (const Seeds::Request* const request : requests_) items.push_back({.key = request->key});
@@ -77,6 +88,8 @@ absl::Status DeletedKeys::Begin(std::vector<bool>& tainted) {
   for (size_t i = 0; i < places.size(); ++i) {
     if (requests_[places[i]]->gone != (*has_row)[i])
       ((*has_row)[i] ? back_ : gone).push_back(places[i]);
+    else if ((*has_row)[i])
+      replaced_.push_back(places[i]);
   }
   for (const size_t place : back_) tainted[place] = true;
   if (gone.empty()) return absl::OkStatus();

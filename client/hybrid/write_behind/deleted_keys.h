@@ -16,11 +16,12 @@ namespace fastpath::hybrid {
 // The marks of one batch of the seeder. Ownership: all references outlive it.
 class DeletedKeys {
  public:
-  DeletedKeys(Postgres& postgres, const EntityTable& table,
+  DeletedKeys(client::Client& client, Postgres& postgres, const EntityTable& table,
               const std::vector<const Seeds::Request*>& requests)
-      : postgres_(postgres), table_(table), requests_(requests) {}
+      : client_(client), postgres_(postgres), table_(table), requests_(requests) {}
 
   // Marks the keys of deleted rows. The item of a marked key that has a row again is `tainted`.
+  // Notes all keys that have another row (same_rows.h).
   absl::Status Begin(std::vector<bool>& tainted);
   // Unmarks those keys once their items are seeded.
   absl::Status End(std::vector<SeedOutcome>& outcomes);
@@ -28,15 +29,18 @@ class DeletedKeys {
  private:
   using Places = std::vector<size_t>;  // Indexes in `requests_`.
 
+  absl::Status Mark(std::vector<bool>& tainted);
   absl::Status KeepSeen(Places& places);
   absl::StatusOr<std::vector<bool>> HaveRows(const Places& places);
   std::vector<client::OwedRow> ItemsAt(const Places& places) const;
 
+  client::Client& client_;
   Postgres& postgres_;
   const EntityTable& table_;
   const std::vector<const Seeds::Request*>& requests_;
   Places unseen_;  // Queries do not see their changes yet.
   Places back_;
+  Places replaced_;  // Their keys had a row again before they were marked.
 };
 
 }  // namespace fastpath::hybrid

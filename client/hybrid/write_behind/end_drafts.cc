@@ -1,5 +1,9 @@
 #include "client/hybrid/write_behind/end_drafts.h"
 
+#include <algorithm>
+#include <set>
+#include <utility>
+
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/rows/origins.h"
 #include "client/hybrid/state/records.h"
@@ -17,12 +21,66 @@ absl::Status CheckNothingOwed(client::Client& client, const api::Table& table) {
       backlog->aside, " set aside): stop its writers, and run `fastpath-pair owed --write`"));
 }
 
+// The spaces of the tables that only this pair has written.
+absl::StatusOr<std::set<uint32_t>> OwnSpaces(Records& records) {
+  const absl::StatusOr<std::vector<TableWriter>> writers = records.ListWriters();
+  if (!writers.ok()) return writers.status();
+  const absl::StatusOr<std::vector<std::string>> names = records.ListMappings();
+  if (!names.ok()) return names.status();
+  const auto saved = records.ReadMappings(*names);
+  if (!saved.ok()) return saved.status();
+  std::set<uint32_t> spaces;
+  for (const std::optional<MappingRecord>& record : *saved) {
+    if (record) spaces.insert(record->space);
+  }
+  for (const TableWriter& writer : *writers) {
+    if (writer.pair != records.pair()) spaces.erase(writer.space);
+  }
+  return spaces;
+}
+
 }  // namespace
 
-absl::StatusOr<std::vector<std::string>> EndDrafts(client::Client& client,
-                                                   const std::vector<Mapping>& mappings) {
-  const absl::StatusOr<std::vector<api::Table>> tables = TablesThatMayOwe(client, mappings);
+absl::StatusOr<std::vector<api::Table>> TablesLeftBehind(client::Client& client,
+                                                         const PairConfig& config) {
+  client::Result<std::vector<api::Table>> tables = client.ListTables().Wait();
+  if (!tables.ok()) return ToStatus(tables.failure(), "list the tables");
+  if (std::ranges::count(*tables, std::string(kPairTable), &api::Table::name) == 0) tables->clear();
+  std::erase_if(*tables, [&](const api::Table& table) {
+    return table.write_behind().attributes().empty() || table.write_behind().unfed() ||
+           std::ranges::count(config.mappings, table.name(), &Mapping::into) > 0;
+  });
+  if (tables->empty()) return std::move(*tables);
+  Records records(client, config.postgres.slot);
+  const absl::StatusOr<std::set<uint32_t>> own = OwnSpaces(records);
+  if (!own.ok()) return own.status();
+  std::erase_if(*tables, [&](const api::Table& table) { return !own->contains(table.space()); });
+  return std::move(*tables);
+}
+
+absl::Status CheckNothingStranded(client::Client& client, const PairConfig& config) {
+  const absl::StatusOr<std::vector<api::Table>> tables = TablesLeftBehind(client, config);
   if (!tables.ok()) return tables.status();
+  for (const api::Table& table : *tables) {
+    const absl::StatusOr<Backlog> backlog = CountBacklog(client, table.name());
+    if (!backlog.ok()) return backlog.status();
+    if (backlog->waiting + backlog->aside == 0) continue;
+    return absl::FailedPreconditionError(absl::StrCat(
+        table.name(), " still owes rows to PostgreSQL (", backlog->waiting + backlog->aside,
+        "), but its mapping has left the file: put it back until `fastpath-pair owed --wait` "
+        "succeeds, or delete that table in Fastpath"));
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::vector<std::string>> EndDrafts(client::Client& client, const PairConfig& config,
+                                                   const std::vector<Mapping>& mappings) {
+  if (absl::Status owed = CheckNothingStranded(client, config); !owed.ok()) return owed;
+  absl::StatusOr<std::vector<api::Table>> tables = TablesThatMayOwe(client, mappings);
+  if (!tables.ok()) return tables.status();
+  const absl::StatusOr<std::vector<api::Table>> left = TablesLeftBehind(client, config);
+  if (!left.ok()) return left.status();
+  tables->insert(tables->end(), left->begin(), left->end());
   for (const api::Table& table : *tables) {
     if (table.write_behind().items() && !table.write_behind().unfed()) {
       return absl::FailedPreconditionError(absl::StrCat(

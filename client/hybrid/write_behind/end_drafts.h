@@ -1,4 +1,4 @@
-// The part of `fastpath-pair drop` for write-behind.
+// The part of `fastpath-pair drop` for write-behind, and the tables whose mappings left the file.
 //
 // Threads: the connection's; calls block.
 #pragma once
@@ -13,10 +13,17 @@
 
 namespace fastpath::hybrid {
 
+// The tables that the pair has written behind, and that neither the file nor another pair names.
+// They still take saves, which nothing writes.
+absl::StatusOr<std::vector<api::Table>> TablesLeftBehind(client::Client& client,
+                                                         const PairConfig& config);
+// FailedPrecondition: one of them owes rows.
+absl::Status CheckNothingStranded(client::Client& client, const PairConfig& config);
+
 // Switches write-behind off; otherwise the tables would fill their limit and refuse drafts. Returns
 // the tables that had it. FailedPrecondition: rows are owed, or Fastpath leads a table and feeds
 // it.
-absl::StatusOr<std::vector<std::string>> EndDrafts(client::Client& client,
+absl::StatusOr<std::vector<std::string>> EndDrafts(client::Client& client, const PairConfig& config,
                                                    const std::vector<Mapping>& mappings);
 
 // Deletes the versions and ended drafts of these mappings, if the role owns their tables. The

@@ -16,6 +16,7 @@
 #include "client/hybrid/write_behind/deleted_keys.h"
 #include "client/hybrid/write_behind/ended_table.h"
 #include "client/hybrid/write_behind/row_statements.h"
+#include "client/hybrid/write_behind/same_rows.h"
 #include "client/hybrid/write_behind/settle_deleted.h"
 #include "client/hybrid/write_behind/tainted_items.h"
 #include "partition/model/seed.h"
@@ -42,11 +43,11 @@ class Seeding {
   }
 
   absl::StatusOr<std::vector<SeedOutcome>> Run() && {
-    for (const auto step :
-         {&Seeding::ReadItems, &Seeding::HoldLeftParked, &Seeding::ReadOwed, &Seeding::KeepSeen,
-          &Seeding::Settle, &Seeding::ConfirmHeld, &Seeding::OverwriteBusy, &Seeding::Lock,
-          &Seeding::ReadRows, &Seeding::SpareWritten, &Seeding::SpareOldRows, &Seeding::KeepDoubted,
-          &Seeding::Write, &Seeding::RemoveUnseeded}) {
+    for (const auto step : {&Seeding::ReadItems, &Seeding::HoldLeftParked, &Seeding::ReadOwed,
+                            &Seeding::KeepSeen, &Seeding::Settle, &Seeding::ConfirmHeld,
+                            &Seeding::OverwriteBusy, &Seeding::Lock, &Seeding::ReadRows,
+                            &Seeding::SpareWritten, &Seeding::SpareOldRows, &Seeding::KeepTruncated,
+                            &Seeding::KeepDoubted, &Seeding::Write, &Seeding::RemoveUnseeded}) {
       if (open_.empty()) break;
       if (absl::Status status = (this->*step)(); !status.ok()) return status;
       std::erase_if(open_, [](const Open& item) {
@@ -84,6 +85,14 @@ class Seeding {
       });
     }
     const StreamGap& gap() const { return request->cause.doubted->gap; }
+    bool Truncated() const {
+      const SeedCause& cause = request->cause;
+      return cause.deletion && (cause.inserted || cause.deletion->kind == Deletion::Kind::kSwept);
+    }
+    bool Doubted() const {
+      const bool lost = request->gone && !request->cause.announced && !left;
+      return request->cause.doubted && (row || lost);
+    }
     void TryAgain(SeedOutcome::Kind why = SeedOutcome::Kind::kUnseen) {
       outcome->kind = why;
       fields.clear();
@@ -330,12 +339,13 @@ class Seeding {
     return absl::OkStatus();
   }
 
-  // A row that was last written before the gap is no new one.
+  // A row that was last written before the gap is no new one, unless its table is new.
   absl::Status SpareOldRows() {
     std::map<uint32_t, std::vector<Open*>> by_gap;
     for (Open* const item : Suspects()) {
       if (item->gap().first != 0) by_gap[item->gap().first].push_back(item);
     }
+    std::vector<Open*> loaded;
     for (const auto& [first, items] : by_gap) {
       RowStatements::List keys;
       for (const Open* const item : items) keys.push_back(&item->key);
@@ -344,33 +354,70 @@ class Seeding {
                           "read the ages of rows");
       if (SqlState(old.status()) == "42501") continue;  // The role may read only some columns.
       if (!old.ok()) return old.status();
-      for (int i = 0; i < old->size(); ++i) items[NumberOf<size_t>(old->text(i, 0))]->KeepDrafts();
+      for (int i = 0; i < old->size(); ++i) {
+        Open* const item = items[NumberOf<size_t>(old->text(i, 0))];
+        item->gap().loaded ? loaded.push_back(item) : item->KeepDrafts();
+      }
+    }
+    return loaded.empty() ? absl::OkStatus() : SpareRestored(loaded);
+  }
+
+  absl::Status SpareRestored(const std::vector<Open*>& items) {
+    std::vector<client::Key> keys;
+    for (const Open* const item : items) keys.push_back(item->request->key);
+    const absl::StatusOr<std::vector<bool>> same = FindSameRows(client_, postgres_, table_, keys);
+    if (!same.ok()) return absl::UnavailableError(same.status().message());
+    for (size_t i = 0; i < items.size(); ++i) {
+      if ((*same)[i]) items[i]->KeepDrafts();
     }
     return absl::OkStatus();
+  }
+
+  absl::Status End(const OwedRows& rows) {
+    if (rows.empty()) return absl::OkStatus();
+    absl::Status status = kEndedTable.Ensure(postgres_);
+    if (status.ok()) status = KeepEnded(postgres_, table_.mapping(), rows);
+    return status.ok() ? status : absl::UnavailableError(status.message());
+  }
+
+  // Older rows may be loaded after a TRUNCATE. An item without a version has only seeds.
+  absl::Status KeepTruncated() {
+    std::vector<client::OwedRow> replaced;
+    for (const Open& item : open_) {
+      if (!item.Truncated() || item.Doubted() || (item.left && item.left->kept)) continue;
+      client::OwedRow row = ReplacedOf(item);
+      if (!row.values.empty()) replaced.push_back(std::move(row));
+    }
+    if (replaced.empty()) return absl::OkStatus();
+    OwedRows rows, saved;
+    for (const client::OwedRow& row : replaced) rows.push_back(&row);
+    const absl::StatusOr<std::vector<uint64_t>> versions = ReadVersions(postgres_, rows);
+    if (!versions.ok()) return absl::UnavailableError(versions.status().message());
+    for (size_t i = 0; i < rows.size(); ++i) {
+      if ((*versions)[i] > 0) saved.push_back(rows[i]);
+    }
+    return End(saved);
   }
 
   // Such a draft may also be the row's own, if SQL has written its column. A row that is gone may
   // have been lost in a restore.
   absl::Status KeepDoubted() {
     std::vector<client::OwedRow> replaced;
-    uint64_t guessed = 0;
+    std::vector<client::Key> guessed;
     for (const Open& item : open_) {
-      const SeedCause& cause = item.request->cause;
-      const bool lost = item.request->gone && !cause.announced && !item.left;
-      if (!cause.doubted || !(item.row || lost)) continue;
+      if (!item.Doubted()) continue;
       client::OwedRow row = ReplacedOf(item);
       if (row.values.empty()) continue;
       replaced.push_back(std::move(row));
-      item.outcome->replaced = item.row && !cause.announced;
-      if (item.outcome->replaced) ++guessed;
+      item.outcome->replaced = item.row && !item.request->cause.announced;
+      if (item.outcome->replaced) guessed.push_back(item.request->key);
     }
-    if (replaced.empty()) return absl::OkStatus();
     OwedRows rows;
     for (const client::OwedRow& row : replaced) rows.push_back(&row);
-    absl::Status status = kEndedTable.Ensure(postgres_);
-    if (status.ok()) status = KeepEnded(postgres_, table_.mapping(), rows);
-    if (status.ok() && guessed > 0)
-      status = NoteReplacedDrafts(client_, table_.mapping().pair, guessed);
+    absl::Status status = NoteReusedKeys(client_, table_.mapping(), guessed);
+    if (status.ok()) status = End(rows);
+    if (status.ok() && !guessed.empty())
+      status = NoteReplacedDrafts(client_, table_.mapping().pair, guessed.size());
     return status.ok() ? status : absl::UnavailableError(status.message());
   }
 
@@ -430,7 +477,7 @@ absl::StatusOr<std::vector<SeedOutcome>> SeedItems(
     const std::vector<const Seeds::Request*>& requests) {
   absl::StatusOr<std::vector<bool>> tainted = FindTainted(client, table.table.mapping(), requests);
   if (!tainted.ok()) return absl::UnavailableError(tainted.status().message());
-  DeletedKeys deleted(postgres, table.table, requests);
+  DeletedKeys deleted(client, postgres, table.table, requests);
   if (absl::Status status = deleted.Begin(*tainted); !status.ok()) return status;
   auto outcomes = Seeding(client, postgres, table, guard, requests, *tainted).Run();
   if (!outcomes.ok()) return outcomes;

@@ -89,6 +89,7 @@ absl::Status EndOrHold(Postgres& postgres, const EntityTable& table, LeftList& i
     const DraftFate fate = FateOfDrafts(all[i]->tainted, all[i]->may_end, (*back)[i]);
     if (fate == DraftFate::kStays) continue;
     items.push_back(all[i]);
+    all[i]->kept = true;
     all[i]->held = fate == DraftFate::kHeld;
     const client::OwedRow& row = all[i]->owed;
     if (!kept.emplace(KeyBytes(row.key), row.version).second) continue;

@@ -29,7 +29,8 @@ struct LeftDrafts {
   bool tainted = false;  // The drafts may be a deleted row's, even if the key has a row again.
   bool uncut = false;    // The deletion was not sent to the item, so all saves came before it.
   Fate fate = Fate::kOwed;
-  bool held = false;  // With kSettled.
+  bool kept = false;  // With kSettled: they were ended or held.
+  bool held = false;
 };
 
 // Sets the fates. Requires different items, changes that queries see, and a connection from

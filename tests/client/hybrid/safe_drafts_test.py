@@ -172,18 +172,67 @@ class Dumps(Case):
         self.tool("pg_restore", "--single-transaction", "-d", self.name, self.dump)
         self.assert_autosaves_stay()
 
-    def test_restoring_one_table_beside_the_daemon(self):
+    def test_restoring_one_table_keeps_the_drafts_of_unchanged_rows(self):
         self.dump_and_save("alone", "--table", "alone")
         self.tool("pg_restore", "--clean", "--no-owner", "--section", "pre-data", "--section", "data", "-d", self.name, self.dump)
         pair.eventually("the mapping stops", lambda: self.daemon.said("mapping_stopped"))
         self.sql("ALTER TABLE @ ADD PRIMARY KEY (id)")
-        self.assertEqual(self.notes(), {1: "today 1", 2: "today 2"})
+        self.assertEqual(self.notes(), {1: "today 1", 2: "seed"})
+        self.assertEqual(self.kept("--ended")[2], "today 2")
+
+    def test_a_restored_row_gets_no_draft_of_a_later_row_with_its_key(self):
+        self.dump_and_save("older")
+        self.sql("INSERT INTO @ (id, note) VALUES (5, 'seed'), (6, 'seed'), (7, 'seed'); DELETE FROM @ WHERE id = 7")
+        self.wait()
+        self.sql("INSERT INTO @ (id, note) VALUES (7, 'before the dump')")
+        self.wait()
+        self.save(7, note="yesterday")
+        self.drain()
+        self.tool("pg_dump", "-Fc", "-f", self.dump, self.name)
+        self.sql("DELETE FROM @ WHERE id = 5")
+        self.wait()
+        self.sql("BEGIN; DELETE FROM @ WHERE id = 6; INSERT INTO @ (id) VALUES (5), (6); COMMIT")
+        self.wait()
+        for key in (5, 6, 7):
+            self.save(key, note="private")
+        self.drain()
+        self.daemon.end()
+        self.tool("pg_restore", "--clean", "--if-exists", "-d", self.name, self.dump)
+        self.start()
+        self.assertEqual([self.notes()[key] for key in (5, 6, 7)], ["seed", "seed", "private"])
+        self.assertEqual(self.kept("--ended"), {5: "private", 6: "private"})
+
+    def test_restoring_only_data_lists_the_saves_that_it_ends(self):
+        self.dump_and_save("reloaded", "--data-only", "--table", "reloaded")
+        for awaited in (False, True):
+            self.save(1, note=f"awaited {awaited}")
+            self.drain()
+            if not awaited:
+                self.daemon.end()
+            self.sql("TRUNCATE @")
+            if awaited:
+                self.wait()
+            self.tool("pg_restore", "-d", self.name, self.dump)
+            if not awaited:
+                self.start()
+            self.assertEqual(self.notes(), {1: "seed", 2: "seed"})
+            self.assertEqual([self.kept("--ended").get(key) for key in (1, 3)], [f"awaited {awaited}", "today 3"])
+
+    def test_the_triggers_let_dumps_restore(self):
+        self.dump_and_save("partly", "--schema", "public")
+        self.tool("createdb", "staging")
+        self.tool("pg_restore", "--clean", "--if-exists", "--single-transaction", "-d", "staging", self.dump)
+        self.daemon.end()
+        self.sql("DROP TABLE fastpath_pair.versions, fastpath_pair.ended; DROP FUNCTION fastpath_pair.claim;"
+                 "DROP SCHEMA fastpath_pair")  # As --clean does with a dump from before the triggers.
 
     def test_a_table_with_other_rows_is_no_restore(self):
         self.dump_and_save("reset")
         table = "CREATE TABLE {0} (id int {1}, title text, views numeric, note text); INSERT INTO {0} (id, note) VALUES (1, 'other');"
         for sql in ("DROP TABLE @;" + table.format("@", "PRIMARY KEY"),
                     "BEGIN; DROP TABLE @;" + table.format("@", "PRIMARY KEY") + "COMMIT",
+                    "DROP TABLE @;" + table.format("@", "") + "ALTER TABLE @ ADD PRIMARY KEY (id)",
+                    "BEGIN; DROP TABLE @;" + table.format("@", "") + "ALTER TABLE @ ADD PRIMARY KEY (id); COMMIT",
                     table.format("next", "") + "ALTER TABLE next ADD PRIMARY KEY (id); DROP TABLE @; ALTER TABLE next RENAME TO @"):
             self.save(1, note="private")
             self.drain()
@@ -191,6 +240,70 @@ class Dumps(Case):
             self.sql(sql)
             self.start()
             self.assertEqual(self.notes(), {1: "other"}, sql)
+
+
+class Migrations(Case):
+    def assert_stays(self, views):
+        self.wait()
+        self.save(1, note=f"beside {views}")
+        self.drain()
+        self.assertEqual((self.item(1)["views"], self.sql("SELECT views FROM @ WHERE id = 1")), (views, str(views)))
+
+    def test_a_rewritten_column_seeds_its_draft_again(self):
+        self.begin("rewritten", SAFE, rows=1)
+        self.sql("ALTER TABLE @ ALTER views TYPE bigint USING views * 100")
+        self.assert_stays(500000)
+        self.assertEqual(self.listed("--ended")[1]["values"], {"views": {"N": "5000"}})
+        self.daemon.end()
+        self.sql("ALTER TABLE @ ADD next int; UPDATE @ SET next = 7; ALTER TABLE @ DROP views; ALTER TABLE @ RENAME next TO views")
+        self.start()
+        self.assert_stays(7)
+
+    def test_a_draft_that_returns_to_the_file_is_seeded_again(self):
+        self.begin("returned", SAFE, rows=1)
+        both, one = '{ views = "views", note = "note" }', '{ note = "note" }\nleave = ["views"]'
+        for old, new, views in ((both, one, 6), (one, both, 7)):
+            self.daemon.end()
+            self.sql(f"UPDATE @ SET views = {views}")
+            self.edit_config(old, new)
+            self.start()
+        self.assert_stays(7)
+        self.assertEqual(self.listed("--ended")[1]["values"], {"views": {"N": "5000"}})
+
+    def test_saves_are_not_stranded_when_their_mapping_leaves_the_file(self):
+        other = '[[mapping]]\nname = "stranded_too"\nfrom = "stranded"\nkey = { id = "{id}" }\n'
+        self.begin("stranded", SAFE + other, rows=1)
+        whole = self.daemon.config.read_text(encoding="utf-8")
+        head, _, second = whole.split("[[mapping]]\n")
+        without = f"{head}[[mapping]]\n{second}"
+        self.daemon.end()
+        self.daemon.config.write_text(without, encoding="utf-8")
+        self.start()
+        self.daemon.do("owed")
+        self.save(1, note="late")
+        self.assertIn("has left the file", self.daemon.run("status").stdout)
+        self.daemon.end()
+        self.assertEqual([self.daemon.run(command).returncode for command in ("owed", "drop")], [1, 1])
+        self.daemon.config.write_text(whole, encoding="utf-8")
+        self.start()
+        self.assertEqual(self.columns(), ["late"])
+        self.daemon.end()
+        self.daemon.config.write_text(without, encoding="utf-8")
+        self.assertIn("ended write-behind of stranded\n", self.daemon.run("drop").stdout)
+
+    def test_a_new_column_that_is_named_like_a_secret_is_told_while_fastpath_leads(self):
+        self.begin("led", "", rows=1)
+        self.daemon.do("mode", self.name, "fastpath-reads")
+        self.daemon.do("mode", self.name, "fastpath", "--compared-reads", "0")
+        self.sql("ALTER TABLE @ ADD share_token text")
+        self.save(1, share_token="shared")
+        self.assertIn("share_token", self.daemon.run("mode", self.name, "fastpath").stderr)
+        pair.eventually("status tells it", lambda: "share_token" in self.daemon.run("status").stdout)
+        self.daemon.end()
+        self.edit_config('from = "led"\n', 'from = "led"\nleave_secrets = false\n')
+        self.daemon.start()
+        self.daemon.do("mode", self.name, "fastpath")
+        self.assertEqual(self.sql("SELECT share_token FROM @"), "shared")
 
 
 class EndedDrafts(Case):
@@ -268,7 +381,8 @@ class Guard(Case):
     def test_a_mapping_of_an_earlier_release_gets_the_sql_from_check(self):
         self.begin("running", SAFE)
         self.daemon.end()
-        self.sql("DROP FUNCTION IF EXISTS fastpath_pair.refuse_drafts CASCADE")
+        function = self.sql("SELECT DISTINCT tgfoid::regproc FROM pg_trigger WHERE tgrelid = '@'::regclass")
+        self.sql(f"DROP FUNCTION {function} CASCADE")
         self.world.fastpath.do("item", "delete", "fastpath_pair", "--key", '"running/guarded"')
         self.start()
         self.assertEqual(self.triggers(), 0)
