@@ -37,7 +37,7 @@ FOREIGN = {"--force-new-cluster", "LeadingKeys", "NullMetricsFactory", "PodTopol
            "BatchSize", "BisectBatchOnFunctionError", "FilterCriteria", "MaximumBatchingWindowInSeconds",
            "MaximumRecordAgeInSeconds", "MaximumRetryAttempts", "ReportBatchItemFailures", "SCHED_BATCH",
            "CRYPTO_set_mem_functions", "--with-path", "ParallelizationFactor", "MANUAL.md", "share/doc/fastpath", "backup.args"}
-# UPGRADING.md tells users to remove these.
+# cluster/UPGRADING.md tells users to remove these.
 FOREIGN |= {"SetHazardHandler", "primitives/hazards.h", "fastpath_repeated_ids_undecided"}
 
 

@@ -65,7 +65,7 @@ class Expected:
         for table, items in self.items.items():
             assert node.items(table) == sorted(items), f"items of {table}: {node.items(table)}"
         for answer in self.answers:
-            key = {"FASTPATH_KEY": self.keys[answer["key"]]} if "key" in answer else {}
+            key = {"FASTPATH_KEY": self.keys[answer["key"]] or None} if "key" in answer else {}
             check_answer(answer, node.run(*answer["run"], **key), more=self.written and answer.get("grows", False),
                          partitioned=self.partitioned)
         connection = Connection(node, self.release / "schema.txt")

@@ -125,9 +125,9 @@ class CommandLine:
         return [self.programs / "fastpath", "--endpoints", self.endpoint, *arguments]
 
     def run(self, *arguments, text=None, **variables):
-        """Runs `fastpath` with `text` as its input, and returns the ended process."""
-        return subprocess.run(self.command(*arguments), input=text, env={**os.environ, **self.variables, **variables},
-                              capture_output=True, text=True, check=False)
+        """Runs `fastpath` with `text` as its input, and returns the ended process. None unsets a variable."""
+        variables = {name: value for name, value in {**os.environ, **self.variables, **variables}.items() if value is not None}
+        return subprocess.run(self.command(*arguments), input=text, env=variables, capture_output=True, text=True, check=False)
 
     def fastpath(self, *arguments):
         """Like `run`, for a command that must succeed. Returns its output."""

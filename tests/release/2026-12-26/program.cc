@@ -461,7 +461,7 @@ void UseMappingFiles(const std::string& endpoint, const hybrid::PairConfig& runn
   const hybrid::Mapping& mapping = config.mappings.at(0);
   REQUIRE(mapping.name == "notes" && mapping.schema == "public" && mapping.table == "notes");
   REQUIRE(mapping.into == "notes" && mapping.key.at(0).columns.bare());
-  REQUIRE(mapping.write_every == 500ms && mapping.cache.slow == 1min && !mapping.protect);
+  REQUIRE(mapping.write_every == 500ms && mapping.cache.slow == 1min && mapping.protect);
   REQUIRE(config.postgres.slot == "fastpath" && config.postgres.publication == "fastpath");
   REQUIRE(!hybrid::HasDrafts(config.mappings) && hybrid::HasDrafts(running.mappings));
   config.postgres = running.postgres;

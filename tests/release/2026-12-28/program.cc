@@ -122,7 +122,7 @@ void UseMappingFile(const std::string& file) {
   REQUIRE(repository.ok());
   const auto& verify = repository->config().verify;
   REQUIRE(verify.rows_per_second == 500 && verify.pause_seconds == 60 && !verify.repair);
-  REQUIRE(!repository->config().mappings.at(0).seed_drafts);
+  REQUIRE(repository->config().mappings.at(0).seed_drafts);
 }
 
 }  // namespace

@@ -142,7 +142,7 @@ void UseMappingFile(const std::string& file) {
   const hybrid::PairConfig config = MUST(hybrid::ParsePairConfig(text.str(), file));
   const auto& accounts = config.mappings.at(0);
   const auto& cards = config.mappings.at(3);
-  REQUIRE(accounts.fresh && !accounts.delete_ends_drafts && cards.await_restore);
+  REQUIRE(accounts.fresh && accounts.delete_ends_drafts && cards.await_restore);
   const hybrid::Statement statement = {.sql = "SELECT 1", .time_zone = cards.time_zone};
   REQUIRE(statement.time_zone == "Europe/Oslo");
 }

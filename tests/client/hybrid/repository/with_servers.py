@@ -84,6 +84,7 @@ seed_drafts = true
 delete_ends_drafts = true
 [[mapping]]
 name = "cards"
+protect = false
 key = { id = "{id}" }
 time_zone = "America/New_York"  # In UTC a card would have no title.
 query = "SELECT n.id, CASE WHEN to_timestamp(n.id * 0)::date = '1969-12-31' THEN upper(n.title) END AS title FROM notes n"
