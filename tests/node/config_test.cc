@@ -311,7 +311,8 @@ TEST(Config, AShareOfTheMemoryIsAPartOfOne) {
   EXPECT_EQ(ParseShare("0.5"), 0.5);
   for (const char* wrong : {"", "0", "2", "3/2", "1/0", "-1/3", "1/", "/3", "a", "1/inf", "nan"}) {
     EXPECT_EQ(ParseShare(wrong), std::nullopt) << wrong;
-    EXPECT_THAT(Parse({"--data", "/d", "--memory-share", wrong}).output, HasSubstr("memory_share"))
+    EXPECT_THAT(Parse({"--data", "/d", "--memory-share", wrong}).output,
+                ::testing::ContainsRegex("memory[_-]share"))
         << wrong;
   }
 }

@@ -98,7 +98,7 @@ offer_release() {
 
 # build_released: builds the released programs that the chosen suites run. release_splits and
 # hybrid_migrations need the clients of the last release before splits. fault_held_version and hybrid_fills need
-# the one with command version 25, and hybrid_odd_rows that with 26. everything, bench_year, fault_operations and node_pods need
+# the one with command version 25, and hybrid_odd_rows that with 26. everything, bench_year, fault_operations, node_pods and hybrid_defaults need
 # the last release, and the mixed suites the one in their names.
 build_released() {
   local tree=$root/.build/released-c603aa2 commit
@@ -119,7 +119,7 @@ build_released() {
   done
   [[ ! ${suites[*]} =~ fault_held_version|hybrid_fills ]] || offer_release FASTPATH_RELEASE_25 cda7e1d7
   [[ ${suites[*]} != *hybrid_odd_rows* ]] || offer_release FASTPATH_RELEASE_26 b807633f
-  [[ ! ${suites[*]} =~ everything|fault_operations|bench_year|node_pods ]] || offer_release FASTPATH_LAST_RELEASE d413bc6c
+  [[ ! ${suites[*]} =~ everything|fault_operations|bench_year|node_pods|hybrid_defaults ]] || offer_release FASTPATH_LAST_RELEASE d413bc6c
   [[ -z ${FASTPATH_RELEASED:-} ]] || export FASTPATH_OLD_BIN=${FASTPATH_OLD_BIN:-$FASTPATH_RELEASED}
   [[ -z ${FASTPATH_LAST_RELEASE:-} ]] ||
     export FASTPATH_OLD_SERVER=${FASTPATH_OLD_SERVER:-$FASTPATH_LAST_RELEASE/fastpathd}

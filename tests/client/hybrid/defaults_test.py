@@ -19,7 +19,6 @@ import seeded
 RELEASE = os.environ.get("FASTPATH_LAST_RELEASE")
 DRAFTS = 'write_behind = { views = "views" }\nwrite_every_ms = 20\n'
 KEY = 'key = { id = "{id}" }'
-ALL_OFF = "protect = false\nseed_drafts = false\nleave_secrets = false\n"
 
 
 def lines_in(text):
@@ -242,7 +241,7 @@ class RunningMappings(Case):
         if RELEASE:
             self.daemon.programs = pathlib.Path(RELEASE)
         else:
-            self.add(*(line for line in [*ALL_OFF.splitlines(), "fresh = false", "delete_ends_drafts = false"] if line.split()[0] not in on))
+            self.add(pair.turned_off(on, *seeded.DEFAULTS, "leave_secrets"))
         self.start()
         self.assertEqual(self.daemon.end(), 0)
         self.daemon.programs = pair.BIN
@@ -266,7 +265,7 @@ class RunningMappings(Case):
         self.assertEqual((self.stored(), self.described(), self.record()), before)
         self.add(*lines_in(refusal))
         if RELEASE:
-            subprocess.run([pathlib.Path(RELEASE) / "fastpath-pair", "check", "--config", self.daemon.config], check=True, capture_output=True)
+            pair.Daemon(self.daemon.config, self.daemon.log, pathlib.Path(RELEASE)).do("check")
         self.daemon.do("check")
         self.start()
         self.assertEqual((self.stored(), self.record()["run"]), (before[0], before[2]["run"]))
@@ -282,7 +281,7 @@ class RunningMappings(Case):
         self.run_earlier("wider", "", on="protect = true\nfresh = true\nleave_secrets = true\n")
         self.daemon.do("check")
         self.sql("ALTER TABLE @ ADD signing_key text")
-        self.world.fastpath.do("item", "update", "fastpath_pair", "--key", '"wider/mapping/wider"', "--set", 'led=["signing_key", "title"]')
+        self.world.fastpath.do("item", "update", "fastpath_pair", "--key", '"wider/mapping/wider"', "--set", 'led=["signing_key"]')
         self.assertIn("(signing_key). Name them in `leave`", self.refusal())
 
     def test_only_settings_that_would_change_something_are_asked_for(self):

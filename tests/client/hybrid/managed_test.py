@@ -1,6 +1,5 @@
 """An ordinary server that imitates traits of managed ones: passwords, their roles, withheld functions and a proxy."""
 
-import json
 import re
 import subprocess
 import types

@@ -303,7 +303,8 @@ class ModesTest(unittest.TestCase):
         self.assertIsNone(self.psql("UPDATE @ SET draft = 'by hand', n = 0"))
 
     def test_a_new_shape_is_verified_switched_and_switched_back(self):
-        new = '[[mapping]]\nname = "shaped_v2"\nfrom = "public.shaped"\nkey = { id = "N#{id}" }\nattributes = { total = "n" }\nprotect = false\n'
+        new = '[[mapping]]\nname = "shaped_v2"\nfrom = "public.shaped"\nkey = { id = "N#{id}" }\nattributes = { total = "n" }\n'
+        new += "protect = false\n"
         self.begin("shaped", "CREATE TABLE @ (id int PRIMARY KEY, n int); INSERT INTO @ VALUES (1, 1)", new)
         self.mode("fastpath-reads")
         self.load()

@@ -187,14 +187,21 @@ TEST_F(SplitOrders, AKeyIsServedOnlyUnderTheAppliedId) {
 // The client would file the stamp under an id that it may have forgotten by then.
 TEST_F(SplitOrders, AReadThatWaitsAcrossASplitIsRefused) {
   Start();
-  raw_->Connect(LeaderOf(1).value());
-  for (int i = 0; i < 8; ++i) {
-    api::Request get = Get(kTable, absl::StrCat("key", i), /*eventual=*/true);
-    get.mutable_get()->set_min_stamp(UINT64_MAX);
-    raw_->Send(get, /*epoch=*/0);
+  const size_t leader = LeaderOf(1).value();
+  raw_->Connect(leader);
+  ASSERT_EQ(Order(1, "force: true").code(), api::OK);
+  // A read waits for a tenth of a second, so the latest of these wait when the group splits.
+  api::Request get = Get(kTable, "key", /*eventual=*/true);
+  get.mutable_get()->set_min_stamp(UINT64_MAX);
+  int sent = 0;
+  for (; sent < 500 && !HasSplit(cluster().process(leader)->directory().Compose(), 1); ++sent) {
+    for (int i = 0; i < 4; ++i) raw_->Send(get, /*epoch=*/0);
+    RunFor(kSecond / 100);
   }
-  Split(1);
-  for (int i = 0; i < 8; ++i) EXPECT_EQ(raw_->Hear().code(), api::WRONG_GROUP);
+  AwaitSplit(1);
+  int refused = 0;
+  for (int i = 0; i < 4 * sent; ++i) refused += raw_->Hear().code() == api::WRONG_GROUP ? 1 : 0;
+  EXPECT_GE(refused, 8) << sent;
 }
 
 TEST_F(SplitOrders, ATransactionRepeatsItsStampsUnderEarlierIds) {

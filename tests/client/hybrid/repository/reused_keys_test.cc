@@ -98,6 +98,7 @@ TEST_F(ReusedKeys, OnlyFalsePublishesWithoutAProof) {
   Process never("owned", OrdinaryRole("SELECT (id, title, state, body, draft, version), UPDATE"),
                 KeysReused(false));
   Process columns("owned", OrdinaryRole("SELECT (id, title, state, body, draft, version), UPDATE"));
+  Ask("command wait --timeout 60");  // A right to the key's column starts a repair.
   const EndedPair ended;
   admin_.Sql("UPDATE owned SET title = 'by SQL' WHERE id = 2");
   Must(unset->Save(key, DraftOf("late"), kAnyVersion));
