@@ -46,7 +46,7 @@ class WhereCheck {
     api::Path path;
     // If there are any, the other fields are about the members of the path's value.
     Conjuncts contains_tests;
-    std::set<model::Type> types;  // Of the values that it is compared with.
+    std::set<model::Type> types;  // The types that it is compared with.
     bool has_twin = false;        // One of them is like 5, "5", true or "true".
     bool seen = false;            // An item has it, or it may be missing.
     bool reached = false;         // An item's lists are long enough for the path.
@@ -74,7 +74,7 @@ class WhereCheck {
   // A path, and the name that it is compared with, as in `status = paid`.
   std::vector<std::pair<api::Path, std::string>> bare_words_;
   bool examined_ = false;
-  std::string proof_;  // Of a mistake, by a single item.
+  std::string proof_;  // A mistake that a single item proves.
 };
 
 // The options for WhereCheck::Reads, from those of the command. `index` may be null.

@@ -27,7 +27,7 @@ class BackupWorkers;
 class Leniency;
 class Slicer;
 
-// What becomes of a first attempt that has the invocation id and body of an earlier one
+// The answer to a first attempt that has the invocation id and body of an earlier one
 // (partition/sessions/DESIGN.md "Repeated invocation ids").
 enum class RepeatedIds { kRunIfSignedAnew, kRun, kAnswer };
 

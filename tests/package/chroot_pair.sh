@@ -43,6 +43,18 @@ sql -d shop -c 'UPDATE orders SET total = 12 WHERE id = 1'
 wait_for runs_again
 wait_for has 1 12
 
+step "the pair: an upgrade restarts it only if the new program's check passes"
+pid=$(of MainPID)
+cp -p /etc/fastpath/pair.toml /tmp/saved.toml
+echo 'ttl = { attribute = "expires" }' >>/etc/fastpath/pair.toml
+expect_said 'keeps the old program' dpkg -i /test/fastpath-pair_*.deb
+expect_said "$pid" of MainPID
+cp -p /tmp/saved.toml /etc/fastpath/pair.toml
+quietly dpkg -i /test/fastpath-pair_*.deb
+[[ $(of MainPID) != "$pid" && $(of ActiveState) == active ]] || fail 'the upgrade has not restarted it'
+sql -d shop -c 'UPDATE orders SET total = 13 WHERE id = 1'
+wait_for has 1 13
+
 step 'the pair: stopped, it ends cleanly'
 systemctl stop fastpath-pair
 expect_said success of Result

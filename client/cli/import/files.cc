@@ -92,7 +92,7 @@ absl::Status ReadFolder(const Location& folder, FolderContents& found) {
   });
 }
 
-// Of a folder with an export, only the export is read. Of any other, only the top is.
+// An import reads only a folder's export, or else only the files at its top.
 absl::Status CheckNoDataIsLeftOut(const Location& folder, const FolderContents& found) {
   std::vector<Location> left = found.deeper;
   if (!found.manifests.empty()) {

@@ -31,7 +31,7 @@ struct SweepTask {
   std::vector<std::string> prefixes;  // As MappingRecord's.
   // Gets the result, once. ResourceExhausted: the mapping has held up the other tasks.
   std::function<void(const absl::Status&)> done;
-  SeedCause cause = {};  // Of its deletions.
+  SeedCause cause = {};  // The cause of its deletions.
 };
 // Sweeps for one or more mappings of a table, with one scan.
 void SweepTogether(Records& records, Projector& projector, const std::vector<SweepTask>& tasks,
