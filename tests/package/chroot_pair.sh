@@ -47,7 +47,7 @@ step "the pair: an upgrade restarts it only if the new program's check passes"
 pid=$(of MainPID)
 cp -p /etc/fastpath/pair.toml /tmp/saved.toml
 echo 'ttl = { attribute = "expires" }' >>/etc/fastpath/pair.toml
-expect_said 'keeps the old program' dpkg -i /test/fastpath-pair_*.deb
+expect_said 'fresh = ' dpkg -i /test/fastpath-pair_*.deb
 expect_said "$pid" of MainPID
 cp -p /tmp/saved.toml /etc/fastpath/pair.toml
 quietly dpkg -i /test/fastpath-pair_*.deb

@@ -9,7 +9,7 @@ machine=$(mktemp -d)
 trap 'rm -r "$machine"' EXIT
 mkdir -p "$machine"/{bin,etc/fastpath,run/systemd/system,var/lib/fastpath/2,'my 100%'}
 touch "$machine/etc/fastpath/pair.password"
-printf '#!/bin/sh\necho "$*"\n' | tee "$machine"/bin/{systemctl,systemd-run,getent} >/dev/null
+printf '#!/bin/sh\necho "$*"\n' | tee "$machine"/bin/{systemctl,runuser,getent} >/dev/null
 chmod +x "$machine"/bin/*
 
 upgrade() { DPKG_ROOT=$machine PATH=$machine/bin:$PATH sh "$package/$1/postinst" configure 0.3.0; }
@@ -31,6 +31,6 @@ echo 'data = "/my 100%"' >"$machine/etc/fastpath/fastpathd.toml"
 FASTPATH_ETC=$machine/etc "$package/fastpathd-mounts" "$machine/run/systemd/generator"
 expect_hold_in '/my 100%'
 
-printf '#!/bin/sh\necho "LACKS $*"; exit 1\n' >"$machine/bin/systemd-run"
+printf '#!/bin/sh\necho "LACKS $*"; exit 1\n' >"$machine/bin/runuser"
 expect_said 'fastpath-pair check --config /etc/fastpath/pair.toml' upgrade pair
 [[ $(upgrade pair) != *try-restart* ]] || fail 'the pair restarts although its check fails'
