@@ -260,17 +260,13 @@ Exit ChangeTable(Context& context, const UpdateArguments& arguments) {
 }
 
 Exit Untag(Context& context, const UpdateArguments& arguments) {
-  if (std::ranges::count(arguments.words, std::string(partition::kCountersTag)) > 0) {
-    Exit exit = kOk;
-    const std::optional<api::Table> table = Describe(context, arguments.name, exit);
-    if (!table) return exit;
-    if (!table->counters().empty()) {
-      return Report(context, {Outcome::kRefused, api::INVALID,
-                              "the table keeps its counters, since they cannot be removed"});
-    }
+  const auto table = context.client().UntagTable(arguments.name, arguments.words).Wait();
+  if (table.ok() && !table->counters().empty() &&
+      std::ranges::count(arguments.words, std::string(partition::kCountersTag)) > 0) {
+    return Report(context, {Outcome::kRefused, api::INVALID,
+                            "the tags are removed, but the table keeps its counters for good"});
   }
-  return PrintTable(context, context.client().UntagTable(arguments.name, arguments.words).Wait(),
-                    "untagged");
+  return PrintTable(context, table, "untagged");
 }
 
 Exit SetKeysOfNew(Context& context, const CreateArguments& arguments, api::Table& table) {
