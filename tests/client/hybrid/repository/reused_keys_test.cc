@@ -49,11 +49,15 @@ void ExpectDoubtfulGet(Process& app, const Key& key, const std::string& words,
 class ReusedKeys : public testing::Test {
  protected:
   // Makes a role without REPLICATION.
-  RepositoryOptions OrdinaryRole(const std::string& rights = "ALL") {
+  RepositoryOptions OrdinaryRole(bool only_columns = false) {
     const std::string role =
         absl::StrCat(testing::UnitTest::GetInstance()->current_test_info()->line(), "_", ++roles_);
     admin_.Sql("CREATE ROLE role_" + role + " LOGIN");
-    admin_.Sql("GRANT " + rights + " ON owned TO role_" + role);
+    if (only_columns) {
+      Ask("grant_columns owned role_" + role);
+    } else {
+      admin_.Sql("GRANT ALL ON owned TO role_" + role);
+    }
     admin_.Sql("GRANT USAGE ON SCHEMA fastpath_pair TO role_" + role);
     admin_.Sql("GRANT SELECT, INSERT, UPDATE ON fastpath_pair.versions TO role_" + role);
     return {.postgres_url = admin_->config().postgres.url + " user=role_" + role};
@@ -95,10 +99,8 @@ TEST_F(ReusedKeys, AutosavesLeaveNoDoubtWithoutARowVersion) {
 TEST_F(ReusedKeys, OnlyFalsePublishesWithoutAProof) {
   const Key key = WrittenBehind(2);
   Process unset("owned", OrdinaryRole());
-  Process never("owned", OrdinaryRole("SELECT (id, title, state, body, draft, version), UPDATE"),
-                KeysReused(false));
-  Process columns("owned", OrdinaryRole("SELECT (id, title, state, body, draft, version), UPDATE"));
-  Ask("command wait --timeout 60");  // A right to the key's column starts a repair.
+  Process never("owned", OrdinaryRole(/*only_columns=*/true), KeysReused(false));
+  Process columns("owned", OrdinaryRole(/*only_columns=*/true));
   const EndedPair ended;
   admin_.Sql("UPDATE owned SET title = 'by SQL' WHERE id = 2");
   Must(unset->Save(key, DraftOf("late"), kAnyVersion));

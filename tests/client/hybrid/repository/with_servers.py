@@ -125,6 +125,14 @@ class Servers:
     def command(self, *arguments):
         self.daemon.do(*arguments)
 
+    def grant_columns(self, table, role):
+        """A right to the key's column starts a repair. Returns once that has ended."""
+        begun, ended = f"backfill_needed mapping={table} ", f"mapping_live mapping={table} "
+        before = self.daemon.count(begun)
+        self.world.postgres.run(f"GRANT SELECT (id, title, state, body, draft, version), UPDATE ON {table} TO {role}")
+        pair.eventually("the repair begins", lambda: self.daemon.count(begun) > before)
+        pair.eventually("it ends", lambda: ended in self.daemon.log.read_text(encoding="utf-8").rsplit(begun, 1)[1])
+
     def compared_reads(self, entity):
         return re.search(r"without a mismatch: (\d+)", self.daemon.run("mode", entity).stdout)[1]
 

@@ -278,10 +278,9 @@ TEST(Writes, PublishOfARowThatStayedNeedsNoDaemon) {
 // Makes a role that may read the columns of `unread`, but not its xmin.
 RepositoryOptions WithColumnRole(Process& admin, const std::string& role, const char* attribute) {
   admin.Sql("CREATE ROLE " + role + " LOGIN " + attribute);
-  admin.Sql("GRANT SELECT (id, title, state, body, draft, version), UPDATE ON unread TO " + role);
+  Ask("grant_columns unread " + role);
   admin.Sql("GRANT USAGE ON SCHEMA fastpath_pair TO " + role);
   admin.Sql("GRANT SELECT, INSERT, UPDATE ON fastpath_pair.versions TO " + role);
-  Ask("command wait --timeout 60");  // A right to the key's column starts a repair.
   RepositoryOptions options;
   options.postgres_url = admin->config().postgres.url + " user=" + role;
   return options;
