@@ -345,7 +345,8 @@ class PairTest(unittest.TestCase):
         try:
             _world.fastpath.begin_one_split()
             while len(seen) < pair.effort.amount(6, 20):
-                got = _world.fastpath.run("transact", "get", text=keys)
+                # The writer can outrun the pair, and a fresh read is then refused. Old items must be whole too.
+                got = _world.fastpath.run("transact", "get", "--no-fresh", text=keys)
                 self.assertEqual(got.returncode, 0, got.stderr)
                 values = {pair.json.loads(line)["item"]["n"] for line in got.stdout.splitlines()}
                 self.assertEqual(len(values), 1, "half of a transaction was seen")
