@@ -205,7 +205,7 @@ void Router::TakeReceipt(uint64_t receipt) const { parts_.throttle->TakeReceipt(
 
 void Router::RouteWithinBudgets(const api::Request& request, const requests::RequestTraits& traits,
                                 const Pass& pass, ReplyDone done) {
-  const Replica* replica = shard_->FindById(requests::GroupOf(request, traits.route));
+  Replica* replica = shard_->FindById(requests::GroupOf(request, traits.route));
   // A node that cannot serve the request redirects it, whatever its own share of the budget is.
   if (replica == nullptr || replica->machine() == nullptr ||
       (traits.serving.by == requests::Serving::By::kLeader && !replica->leader())) {
@@ -224,9 +224,14 @@ void Router::RouteWithinBudgets(const api::Request& request, const requests::Req
     case Throttle::Verdict::kThrottled: {
       parts_.traffic->CountThrottled(request);
       api::Reply refusal = throttle.TakeRefusal();
-      if (!request.has_transact_write()) return std::move(done)(refusal);
-      return TransactWrite(request, pass, std::move(done),
-                           std::make_unique<api::Reply>(std::move(refusal)));
+      if (request.has_transact_write()) {
+        return TransactWrite(request, pass, std::move(done),
+                             std::make_unique<api::Reply>(std::move(refusal)));
+      }
+      if (refusal.code() == api::UNKNOWN || !IsSdkWrite(request)) return std::move(done)(refusal);
+      const api::WriteRequest& write = request.write();
+      return replica->RefuseUnlessAnswered(write, pass.IdsOf(request, write.session()),
+                                           std::move(refusal), std::move(done));
     }
     case Throttle::Verdict::kServe:
       return Route(request, traits, pass, std::move(done));

@@ -1,46 +1,62 @@
 #include "node/budgets/sdk_tries.h"
 
 #include <cstddef>
-#include <optional>
 #include <utility>
 
 #include "partition/model/key.h"
+#include "partition/sessions/session.h"
 
 namespace fastpath::node {
 namespace {
 
-constexpr size_t kSdkWritesLimit = 200'000;  // In one generation, which then takes 4 MiB.
+constexpr size_t kSdkWritesLimit = 200'000;  // In one generation, which then takes 6 MiB.
 
-// Nothing unless the request is a write with the session of an SDK's call.
-std::optional<uint64_t> HashOfSdkWrite(const api::Request& request) {
-  const api::Session& session =
-      request.has_write() ? request.write().session() : request.transact_write().session();
-  if (!request.has_caller() || session.client().empty() || session.done_below() != 0) {
-    return std::nullopt;
-  }
+const api::Session& SessionOfWrite(const api::Request& request) {
+  return request.has_write() ? request.write().session() : request.transact_write().session();
+}
+
+uint64_t HashOfSdkWrite(const api::Request& request) {
+  const api::Session& session = SessionOfWrite(request);
   return model::XxHash64(session.client(), session.sequence());
 }
 
 }  // namespace
 
-bool SdkTries::InDoubt(const api::Request& request) const {
-  if (request.maybe_executed()) return true;
-  const std::optional<uint64_t> hash = HashOfSdkWrite(request);
-  if (!hash) return false;
+bool IsSdkWrite(const api::Request& request) {
+  const api::Session& session = SessionOfWrite(request);
+  return request.has_caller() && !session.client().empty() && session.done_below() == 0;
+}
+
+bool SdkTries::Tries::HaveEnded(const api::Caller& caller, Micros now) const {
+  const bool numbered = caller.earlier_tries() > 0 || caller.nonce() != 0;
+  const bool new_call = caller.runs_anew() && static_cast<uint32_t>(caller.nonce()) != nonce;
+  return numbered && !new_call && caller.earlier_tries() + (ended ? 0 : 1) < throttled &&
+         now < throttled_at + static_cast<Micros>(partition::kUnconfirmedLife);
+}
+
+SdkTries::Past SdkTries::PastOf(const api::Request& request, Micros now) const {
+  const bool by_sdk = IsSdkWrite(request);
+  const Tries* tries = by_sdk ? Find(HashOfSdkWrite(request)) : nullptr;
+  if (tries != nullptr && tries->HaveEnded(request.caller(), now)) return Past::kEnded;
+  const uint32_t earlier = by_sdk ? request.caller().earlier_tries() : 0;
+  const bool clear = tries == nullptr ? earlier == 0 : tries->ended && tries->throttled >= earlier;
+  return clear && !request.maybe_executed() ? Past::kClear : Past::kInDoubt;
+}
+
+uint64_t SdkTries::NoteThrottled(const api::Request& request, Micros now) {
+  if (!IsSdkWrite(request)) return 0;
+  const uint64_t hash = HashOfSdkWrite(request);
   const uint32_t earlier = request.caller().earlier_tries();
-  for (const Generation* generation : {&newer_, &older_}) {
-    const auto found = generation->find(*hash);
-    if (found == generation->end()) continue;
-    return !found->second.ended || found->second.throttled < earlier;
-  }
-  return earlier > 0;
+  const auto nonce = static_cast<uint32_t>(request.caller().nonce());
+  Note(hash, {.throttled_at = now,
+              .nonce = earlier == 0 ? nonce : Find(hash)->nonce,
+              .throttled = static_cast<uint16_t>(earlier + 1)});
+  return hash;
 }
 
-uint64_t SdkTries::NoteThrottled(const api::Request& request) {
-  return Note(request, request.caller().earlier_tries() + 1);
+void SdkTries::NoteAdmitted(const api::Request& request) {
+  if (IsSdkWrite(request)) Note(HashOfSdkWrite(request), {});
 }
-
-void SdkTries::NoteAdmitted(const api::Request& request) { Note(request, 0); }
 
 void SdkTries::TakeReceipt(uint64_t receipt) {
   for (Generation* generation : {&newer_, &older_}) {
@@ -49,12 +65,17 @@ void SdkTries::TakeReceipt(uint64_t receipt) {
   }
 }
 
-uint64_t SdkTries::Note(const api::Request& request, uint32_t throttled) {
-  const std::optional<uint64_t> hash = HashOfSdkWrite(request);
-  if (!hash) return 0;
+const SdkTries::Tries* SdkTries::Find(uint64_t hash) const {
+  for (const Generation* generation : {&newer_, &older_}) {
+    const auto found = generation->find(hash);
+    if (found != generation->end()) return &found->second;
+  }
+  return nullptr;
+}
+
+void SdkTries::Note(uint64_t hash, Tries tries) {
   if (newer_.size() >= kSdkWritesLimit) older_ = std::exchange(newer_, {});
-  newer_[*hash] = {.throttled = throttled};
-  return *hash;
+  newer_[hash] = tries;
 }
 
 }  // namespace fastpath::node

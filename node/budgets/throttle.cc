@@ -101,7 +101,9 @@ Throttle::Bill Throttle::BillOf(const Arrival& arrival) {
 
 bool Throttle::Prepay(const Arrival& arrival, Bill& bill) {
   const Micros now = clock_->Monotonic();
-  const bool in_doubt = bill.pricing.write && sdk_tries_.InDoubt(arrival.request);
+  using Past = SdkTries::Past;
+  const Past past = bill.pricing.write ? sdk_tries_.PastOf(arrival.request, now) : Past::kClear;
+  const bool in_doubt = past == Past::kInDoubt;
   const auto extra = static_cast<double>(in_doubt ? kRetryOverdraftUnits : kPageOverdraftUnits);
   const auto admits = [&](Allowance& allowance) {
     const bool may_overdraw =
@@ -118,14 +120,14 @@ bool Throttle::Prepay(const Arrival& arrival, Bill& bill) {
   }
   if (bill.of_key != nullptr) payments.push_back(std::move(total));
   for (const auto& [allowance, least, surcharge] : payments) {
-    if (admits(*allowance)) continue;
+    if (past != Past::kEnded && admits(*allowance)) continue;
     allowance->NoteRefused(least + surcharge);
     AskIfNeeded(*allowance, now);
     refusal_ = Refusal(arrival, bill, *allowance);
     if (in_doubt) {
       refusal_.set_code(api::UNKNOWN);  // The client asks again until the budget admits the retry.
-    } else {
-      refusal_.mutable_throttled()->set_receipt(sdk_tries_.NoteThrottled(arrival.request));
+    } else if (past == Past::kClear) {
+      refusal_.mutable_throttled()->set_receipt(sdk_tries_.NoteThrottled(arrival.request, now));
     }
     return false;
   }

@@ -132,6 +132,10 @@ class Replica final : public raft::StateMachine {
   // --- requests; each `done` runs once, maybe inline, unless the replica is destroyed
   void Write(const api::WriteRequest& request, const auth::SessionIds& ids,
              command::Command* scratch, ReplyDone done);
+  // Answers an SDK's write with `refusal`. Its code becomes UNKNOWN if the group may have executed
+  // that write already, as after a proxy has resent it.
+  void RefuseUnlessAnswered(const api::WriteRequest& request, const auth::SessionIds& ids,
+                            api::Reply refusal, ReplyDone done);
   Reads& reads() { return reads_; }
   // Answers as Reads::Get does, if that needs no waiting and is no refusal. False: call that. `now`
   // is the monotonic time, and was read after the request arrived. See
@@ -362,6 +366,8 @@ class Replica final : public raft::StateMachine {
   void NoteEndOfLocks(const command::Transact& transact);
 
   // --- replica_write.cc
+  void LookForAnswer(const api::Session& session, storage::Bucket bucket, api::Reply refusal,
+                     ReplyDone done);
   static void BindWrite(const auth::SessionIds& ids, api::Session& session);  // With its nonce.
   void Append(command::Command* command, ProposedDone done);  // Propose, for any caught-up leader.
   absl::StatusOr<raft::Index> PutIntoLog(const command::Command& command);

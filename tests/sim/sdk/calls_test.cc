@@ -115,9 +115,17 @@ TEST_F(Cancellations, AreNotClaimedForACommittedTokenWhoseTableHasOtherKeysNow) 
 // The table's budget is deep in debt.
 class ThrottledTries : public SdkTest {
  protected:
-  void BeginInDebt() {
+  void BeginWithoutBudget() {
     Begin(Roomy(1, /*groups=*/1));
     Write("funds", "arrived");
+  }
+
+  void BeginInDebt() {
+    BeginWithoutBudget();
+    GoIntoDebt();
+  }
+
+  void GoIntoDebt() {
     Must(AskMeta(
         Updating(kTable, "throughput { provisioned: true read_units: 100 write_units: 1 }")));
     Must(AskMeta(Updating(kTable, "enforce: true")));
@@ -129,6 +137,12 @@ class ThrottledTries : public SdkTest {
 
   SdkTry NewCall(bool transaction) {
     return transaction ? SdkPayment(kTable, "paid", "funds", ++invocations_) : NewIncrement("paid");
+  }
+
+  void RaiseBudget() {
+    Must(AskMeta(
+        Updating(kTable, "throughput { provisioned: true read_units: 100 write_units: 1000 }")));
+    RunFor(5 * kSecond);
   }
 
   void EndBudget() {
@@ -167,6 +181,53 @@ TEST_F(ThrottledTries, AreInDoubtWhileAGatewayMaySendAnEarlierOneAgain) {
     EXPECT_EQ(retry->value().status, 200) << retry->value().body;
     EXPECT_EQ(Count("paid"), 1);
   }
+}
+
+TEST_F(ThrottledTries, AreNotAProxysResendOfATryThatWasExecuted) {
+  for (const bool transaction : {false, true}) {
+    BeginWithoutBudget();
+    const SdkTry call = NewCall(transaction);
+    ASSERT_EQ(Call(0, call).status, 200);
+    Lead(1, (LeaderOf(1).value() + 1) % 3);
+    GoIntoDebt();
+    const SimGateways::Response resend = gateways_->Send(1, call);
+    RunFor(3 * kSecond);
+    EndBudget();
+    EXPECT_EQ(resend->value().status, 200) << resend->value().body;
+    EXPECT_EQ(Count("paid"), 1);
+  }
+}
+
+TEST_F(ThrottledTries, StayThrottledIfTheOriginalOfAResendArrivesLate) {
+  for (const bool transaction : {false, true}) {
+    BeginInDebt();
+    const SdkTry call = NewCall(transaction);
+    for (const int attempt : {1, 2}) {
+      EXPECT_THAT(Call(0, call, attempt).body, HasSubstr("ThroughputExceeded"));
+      RunFor(kSecond / 100);
+    }
+    RaiseBudget();
+    for (const int attempt : {1, 2, 1})
+      EXPECT_THAT(Call(1, call, attempt).body, HasSubstr("ThroughputExceeded"));
+    EXPECT_EQ(Count("paid"), 0);
+    EXPECT_EQ(Call(2, call, 3).status, 200);
+    EXPECT_EQ(Count("paid"), 1);
+  }
+}
+
+TEST_F(ThrottledTries, DoNotHoldBackOtherCallsWithTheirIdOrTriesWithoutNumbers) {
+  BeginInDebt();
+  SdkTry signed_anew = NewIncrement("anew");
+  const SdkTry unnumbered = NewIncrement("unnumbered"), later = NewCall(/*transaction=*/true);
+  EXPECT_EQ(Call(0, signed_anew).status, 400);
+  EXPECT_EQ(Call(0, unnumbered, 0).status, 400);
+  EXPECT_EQ(Call(0, later).status, 400);
+  RaiseBudget();
+  ++signed_anew.signed_s;
+  EXPECT_EQ(Call(0, signed_anew).status, 200);
+  EXPECT_EQ(Call(0, unnumbered, 0).status, 200);
+  RunFor(70 * kSecond);
+  EXPECT_EQ(Call(0, later).status, 200);
 }
 
 using RepeatedIds = SdkTest;
