@@ -302,7 +302,9 @@ void Core::GiveUp(OpId id, api::Code code, std::string_view why) {
   if (last.empty()) last = LastErrorOf(op);
   if (!last.empty()) absl::StrAppend(&message, "; last: ", last);
   const bool sent = op.state == Op::State::kSent;
-  const bool unknown = op.mutates() && (op.maybe_executed || sent);
+  // An SDK takes a conflict as final, but its earlier try may run once the item is free.
+  const bool after_try = op.at_deadline == api::CONFLICT && op.request.caller().earlier_tries() > 0;
+  const bool unknown = op.mutates() && (op.maybe_executed || sent || after_try);
   if (code == api::DEADLINE && (!unknown || ClassOf(op.at_deadline).maybe_executed)) {
     code = op.at_deadline;
   }

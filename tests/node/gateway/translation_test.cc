@@ -215,6 +215,21 @@ TEST_F(GatewayTest, WhatALaterTryIsToldSaysNothingOfAnEarlierOne) {
   EXPECT_EQ(TypeOf(response), "InternalServerError");
 }
 
+TEST_F(GatewayTest, AConflictIsNotFinalForARetrySinceAnEarlierTryMayStillRun) {
+  world.script = [](uint32_t, const api::Request&) { return ReplyOf(api::CONFLICT); };
+  const std::string insert = R"({"Statement":"INSERT INTO things VALUE {'id': 'a'}"})";
+  const auto attempt = [&](const HttpRequest& call, const char* number) {
+    HttpRequest request = WithInvocation(call, "a");
+    request.headers.push_back({"amz-sdk-request", number});
+    return Send(*gateway, request).value();
+  };
+  for (const HttpRequest& call :
+       {RequestOf("UpdateItem", kIncrement), RequestOf("ExecuteStatement", insert)}) {
+    EXPECT_EQ(TypeOf(attempt(call, "attempt=1")), "TransactionConflictException");
+    EXPECT_EQ(attempt(call, "attempt=2").status, 500);
+  }
+}
+
 TEST_F(GatewayTest, AStatementWithAnUnknownOutcomeIsNotToldAsRefused) {
   const std::string insert = R"({"Statement":"INSERT INTO things VALUE {'id': 'a'}"})";
   world.script = [](uint32_t, const api::Request&) { return ReplyOf(api::UNKNOWN); };
