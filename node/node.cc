@@ -31,6 +31,13 @@ constexpr Micros kSpaceRetry_us = 1'000'000;
 constexpr Micros kAwaitGroups_us = 15'000'000;
 constexpr Micros kAwaitMetaAfterCrash_us = 2'000'000;
 
+constexpr char kRowsAreLost[] =
+    "the engine has groups, but no identity, so it has lost rows. Replace this node (RUNBOOK.md, "
+    "\"Lost node\"). If it was the only one, restore a backup into an empty data folder";
+constexpr char kEngineIsMissing[] =
+    "the log is that of an earlier cluster, but the engine is empty. Put the folder engine back. "
+    "For a new cluster, use an empty data folder";
+
 std::string Advertised(const std::string& told, const std::string& bound) {
   return told.empty() ? bound : told;
 }
@@ -144,13 +151,14 @@ void Node::OpenLog() {
         log_options.progress = LogProgress(ports_.clock);
         storage::RaftLog::Open(
             ports_.disk, ports_.executor, log_options, std::move(applied),
-            lifetime_.Guard([this](absl::StatusOr<std::unique_ptr<storage::RaftLog>> log) {
-              LogOpened(std::move(log));
+            lifetime_.Guard([this, has_groups = !rows->empty()](
+                                absl::StatusOr<std::unique_ptr<storage::RaftLog>> log) {
+              LogOpened(std::move(log), has_groups);
             }));
       }));
 }
 
-void Node::LogOpened(absl::StatusOr<std::unique_ptr<storage::RaftLog>> log) {
+void Node::LogOpened(absl::StatusOr<std::unique_ptr<storage::RaftLog>> log, bool has_groups) {
   if (absl::IsResourceExhausted(log.status())) {
     if (!std::exchange(waits_for_space_, true)) {
       spdlog::error("waits_for_space reason=\"the disk is full: {}\"",
@@ -164,11 +172,13 @@ void Node::LogOpened(absl::StatusOr<std::unique_ptr<storage::RaftLog>> log) {
   }
   if (!log.ok()) return Fail(log.status());
   log_ = *std::move(log);
-  LoadIdentity(ports_.engine,
-               lifetime_.Guard([this](absl::StatusOr<std::optional<Identity>> identity) {
-                 if (!identity.ok()) return Fail(identity.status());
-                 OpenMarks(*std::move(identity));
-               }));
+  LoadIdentity(
+      ports_.engine,
+      lifetime_.Guard([this, has_groups](absl::StatusOr<std::optional<Identity>> identity) {
+        if (!identity.ok()) return Fail(identity.status());
+        if (has_groups && !identity->has_value()) return Fail(absl::DataLossError(kRowsAreLost));
+        OpenMarks(*std::move(identity));
+      }));
 }
 
 void Node::OpenMarks(std::optional<Identity> identity) {
@@ -352,6 +362,7 @@ void Node::IdentityLoaded(std::optional<Identity> identity) {
 }
 
 void Node::Bootstrap() {
+  if (!log_->TakeRecovered().empty()) return Fail(absl::DataLossError(kEngineIsMissing));
   if (callbacks_.may_create) {
     if (absl::Status allowed = callbacks_.may_create(); !allowed.ok()) return Fail(allowed);
   }

@@ -168,7 +168,8 @@ class Node {
   absl::Status Listen();
   // Tries again while the disk has no space for a log segment.
   void OpenLog();
-  void LogOpened(absl::StatusOr<std::unique_ptr<storage::RaftLog>> log);
+  // `has_groups`: the engine has the state of some group.
+  void LogOpened(absl::StatusOr<std::unique_ptr<storage::RaftLog>> log, bool has_groups);
   void IdentityLoaded(std::optional<Identity> identity);
   void OpenMarks(std::optional<Identity> identity);
   void Build(const storage::RaftLog::Notes& notes);

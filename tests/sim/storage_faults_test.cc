@@ -252,6 +252,38 @@ TEST_F(StorageFaults, Case17_AClusterIsFoundedOnceAllSeedsAreKnownToBeInNone) {
   for (size_t node = 0; node < 3; ++node) EXPECT_NE(cluster().IdOf(node), 0u);
 }
 
+TEST_F(StorageFaults, NoClusterIsFoundedOnTheLogOfAnother) {
+  StartCluster(Roomy(1, /*groups=*/2, /*nodes=*/1));
+  Write("kept", "1");
+  cluster().Kill(0, Death::kProcess);
+  DiskImage other{.engine = std::make_unique<storage::SimStore>()};
+  cluster().SwapDisk(0, other, DiskPart::kEngine);
+  cluster().Start(0);
+  RunFor(kSecond);
+  EXPECT_TRUE(Failed("the engine is empty"));
+  ASSERT_FALSE(cluster().up(0));
+  cluster().SwapDisk(0, other, DiskPart::kEngine);
+  cluster().Start(0);
+  EXPECT_EQ(Read("kept"), "1");
+}
+
+TEST_F(StorageFaults, AStoreThatHasLostItsIdentityIsRefusedWithOrWithoutSeeds) {
+  StartCluster(Roomy(1));
+  for (const size_t victim : {0, 1}) {
+    cluster().Kill(victim, Death::kProcess);
+    cluster().store(victim).Lose(storage::StoreKey("identity"));
+    const auto rows = cluster().store(victim).image();
+    cluster().Start(victim);
+    RunFor(kSecond);
+    EXPECT_TRUE(Failed("no identity"));
+    ASSERT_FALSE(cluster().up(victim));
+    EXPECT_TRUE(cluster().store(victim).image() == rows);
+    cluster().LoseDisk(victim);
+    cluster().Start(victim);
+    ASSERT_TRUE(WaitFor([&] { return VoterOfAll(cluster().IdOf(victim)); }, 150 * kSecond));
+  }
+}
+
 // The disk was not mounted at one start, so the machine joined as a new node. When the disk
 // returns, that new node is lost with all its replicas.
 TEST_F(StorageFaults, Case17_ADiskThatWasOnlyAwayIsUsedAgain) {

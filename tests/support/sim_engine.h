@@ -36,6 +36,7 @@ class SimStore {
   void Overwrite(const std::string& key, std::string value) {
     ChangeImage().at(key) = std::move(value);
   }
+  void Lose(const std::string& key) { ChangeImage().erase(key); }  // Likewise.
   // While there is no space the image stays as it is: flushes wait, installs are
   // refused, and the engine stalls once `full_stall_batches` wait.
   void set_no_space(bool none);
