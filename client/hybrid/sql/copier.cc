@@ -80,7 +80,7 @@ absl::StatusOr<bool> SqlCopier::RunRound(const PairConfig::Sql& config,
                                          const std::stop_token& stop) {
   if (absl::Status made = session_ ? absl::OkStatus() : Connect(config, stop); !made.ok())
     return made;
-  SqlRound round(*session_, config, /*insists=*/config != served_);
+  SqlRound round(*session_, missed_, config, /*insists=*/config != served_);
   const absl::Status status = round.Run();
   if (status.ok()) {
     if (round.committed()) served_ = config;
@@ -100,6 +100,7 @@ absl::Status SqlCopier::Connect(const PairConfig::Sql& config, const std::stop_t
   absl::StatusOr<std::string> cluster = client.ok() ? ClusterIdOf(*client) : client.status();
   if (!cluster.ok()) {
     TellOfFailedRound(*postgres, cluster.status());
+    NameSqlCopies(*postgres, config).IgnoreError();  // Other daemons then serve the file's tables.
     return cluster.status();
   }
   session_.emplace(SqlSession{*std::move(postgres), *std::move(client), *std::move(cluster), stop});

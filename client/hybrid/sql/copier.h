@@ -46,7 +46,8 @@ class SqlCopier {
   std::map<std::string, SqlNews::Table> States() const;  // REQUIRES: mutex_.
 
   client::Options fastpath_;
-  std::optional<SqlSession> session_;  // Only the worker uses these three.
+  std::optional<SqlSession> session_;  // Only the worker uses these four.
+  MissedNames missed_;
   PairConfig::Sql connected_;
   PairConfig::Sql served_;  // Its last commit has put the choices of this section in force.
 

@@ -3,6 +3,7 @@
 #include <spdlog/spdlog.h>
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -30,7 +31,6 @@ constexpr std::chrono::seconds kScanDeadline{2};
 constexpr std::chrono::seconds kKeepLockEvery{2};
 constexpr std::chrono::seconds kRefusalLasts{5};
 constexpr std::chrono::seconds kNoteNamesEvery{5};
-constexpr std::chrono::seconds kAwaitNamesFor{15};  // Enough to connect again and note them.
 constexpr Backoff<std::chrono::milliseconds> kCutPauses{std::chrono::milliseconds(3),
                                                         std::chrono::milliseconds(200)};
 constexpr size_t kNewCopiesLimit = 20;     // In one round. Each takes some of PostgreSQL's locks.
@@ -47,7 +47,8 @@ ROLLBACK; BEGIN; SELECT string_agg(name, ', ' ORDER BY name) FROM (
 // The other classes are about the server or the transaction: connections, conflicts, full disks.
 bool IsAboutOneTable(const std::string& sql_state) {
   const std::string kind = sql_state.substr(0, 2);
-  return kind == "22" || kind == "23" || kind == "42" || kind == "54" || kind == "P0";
+  constexpr std::array kOfOneTable = {"0A", "21", "22", "23", "2F", "38", "39", "42", "54", "P0"};
+  return std::ranges::count(kOfOneTable, kind) > 0;
 }
 
 bool CannotBeRead(const client::Result<api::Table>& table) {
@@ -80,7 +81,7 @@ absl::Status SqlRound::ServeIfFree() {
   absl::StatusOr<SqlCopies> saved = ReadSqlCopies(postgres_, &session_.positions);
   if (!saved.ok()) return saved.status();
   copies_ = *std::move(saved);
-  AwaitMissingNames();
+  missed_.Await(copies_, *locked);
   absl::Status status = copies_.CheckCluster(session_.cluster);
   if (status.ok() && *locked) status = Serve();
   if (status.ok() && *locked) return status;
@@ -95,22 +96,6 @@ absl::Status SqlRound::NoteNames() {
   if (absl::Status own = saved->CheckCluster(session_.cluster); !own.ok()) return own;
   session_.names_due = began_ + kNoteNamesEvery;
   return NameSqlCopies(postgres_, config_);
-}
-
-// After an outage, or a jump of PostgreSQL's clock, the names of all daemons look old at once.
-void SqlRound::AwaitMissingNames() {
-  auto tables = std::exchange(session_.table_missed, {});
-  auto choices = std::exchange(session_.choice_missed, {});
-  const auto awaited = [this](const std::string& name, auto& before, auto& missed) {
-    missed[name] = before.try_emplace(name, began_).first->second;
-    return began_ < missed[name] + kAwaitNamesFor;
-  };
-  for (SqlCopy& copy : copies_.all) {
-    if (copy.unnamed()) continue;
-    if (!copy.named) copy.named = awaited(copy.name(), tables, session_.table_missed);
-    if (copy.choice && !copy.choice_named)
-      copy.choice_named = awaited(copy.name(), choices, session_.choice_missed);
-  }
 }
 
 absl::Status SqlRound::Serve() {

@@ -15,6 +15,7 @@
 #include "client/client.h"
 #include "client/hybrid/postgres/postgres.h"
 #include "client/hybrid/sql/copies.h"
+#include "client/hybrid/sql/missed_names.h"
 #include "client/hybrid/sql/row.h"
 
 namespace fastpath::hybrid {
@@ -33,9 +34,6 @@ struct SqlSession {
   std::stop_token stop;
   std::map<std::string, Refusal> refused = {};  // Rounds leave these tables out for a while.
   std::chrono::steady_clock::time_point names_due = {};  // Then a round notes the file's tables.
-  // Since when no file has named a table, or the choice of its copy.
-  std::map<std::string, std::chrono::steady_clock::time_point> table_missed = {};
-  std::map<std::string, std::chrono::steady_clock::time_point> choice_missed = {};
   QuietStamps quiet_stamps = {};
   KnownPositions positions = {};
   bool witnesses_hold = false;
@@ -44,9 +42,14 @@ struct SqlSession {
 
 class SqlRound {
  public:
-  // `config` outlives it too. With `insists`, its choices replace those of other daemons' files.
-  SqlRound(SqlSession& session, const PairConfig::Sql& config, bool insists)
-      : session_(session), postgres_(session.postgres), config_(config), insists_(insists) {}
+  // `missed` and `config` outlive it too. With `insists`, the choices of `config` replace those of
+  // other daemons' files.
+  SqlRound(SqlSession& session, MissedNames& missed, const PairConfig::Sql& config, bool insists)
+      : session_(session),
+        postgres_(session.postgres),
+        missed_(missed),
+        config_(config),
+        insists_(insists) {}
 
   // Adds the file's copies that are missing, and serves all copies that any daemon's file
   // names. It changes none if another daemon has the lock. Aborted: it was undone, and the session
@@ -63,7 +66,6 @@ class SqlRound {
   using Clock = std::chrono::steady_clock;
 
   absl::Status NoteNames();
-  void AwaitMissingNames();
   absl::Status ServeIfFree();
   absl::Status Serve();
   absl::Status AddCopies();
@@ -89,6 +91,7 @@ class SqlRound {
 
   SqlSession& session_;
   Postgres& postgres_;
+  MissedNames& missed_;
   const PairConfig::Sql& config_;
   const bool insists_;
   SqlCopies copies_;
