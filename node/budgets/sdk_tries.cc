@@ -61,8 +61,17 @@ void SdkTries::NoteAdmitted(const api::Request& request) {
 void SdkTries::TakeReceipt(uint64_t receipt) {
   for (Generation* generation : {&newer_, &older_}) {
     const auto found = generation->find(receipt);
-    if (found != generation->end()) found->second.ended = found->second.throttled != 0;
+    if (found != generation->end() && found->second.throttled != 0) found->second.ended = true;
   }
+}
+
+void SdkTries::Withdraw(uint64_t receipt) {
+  const Tries* noted = Find(receipt);
+  if (noted == nullptr || noted->throttled == 0 || noted->ended) return;
+  Tries before = *noted;
+  before.ended = true;
+  --before.throttled;
+  Note(receipt, before);
 }
 
 const SdkTries::Tries* SdkTries::Find(uint64_t hash) const {

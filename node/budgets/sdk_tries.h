@@ -33,13 +33,15 @@ class SdkTries {
   uint64_t NoteThrottled(const api::Request& request, Micros now);
   void NoteAdmitted(const api::Request& request);
   void TakeReceipt(uint64_t receipt);
+  // Undoes NoteThrottled: the try got another answer, such as a redirect, and may come again.
+  void Withdraw(uint64_t receipt);
 
  private:
   struct Tries {
     Micros throttled_at = 0;  // The last of them.
     uint32_t nonce = 0;       // A part of the first attempt's.
     uint16_t throttled = 0;   // So many, from the first on. It is 0 once a try was admitted.
-    bool ended = false;       // The last of them has its receipt. The others all have.
+    bool ended = false;  // None was admitted, and all have receipts. Only the last can lack one.
 
     bool HaveEnded(const api::Caller& caller, Micros now) const;
   };

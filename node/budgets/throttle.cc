@@ -49,7 +49,10 @@ Throttle::Verdict Throttle::Admit(const Arrival& arrival, ReplyDone& done) {
   Bill bill = BillOf(arrival);
   if (bill.lines.empty()) return Verdict::kServe;  // The replica will refuse it.
   const bool limited = bill.limited();
-  if (limited && !Prepay(arrival, bill)) return Verdict::kThrottled;
+  if (limited && !Prepay(arrival, bill)) {
+    WithdrawUnlessThrottled(done);
+    return Verdict::kThrottled;
+  }
   bill.hides_capacity = limited && !TellsCost(arrival.request);
   const Verdict verdict = bill.hides_capacity ? Verdict::kServeWithCapacity : Verdict::kServe;
   const api::Request& request = arrival.request;
@@ -138,6 +141,16 @@ bool Throttle::Prepay(const Arrival& arrival, Bill& bill) {
   }
   sdk_tries_.NoteAdmitted(arrival.request);
   return true;
+}
+
+// The replica looks for an earlier answer first, and may lose its leadership meanwhile.
+void Throttle::WithdrawUnlessThrottled(ReplyDone& done) {
+  const uint64_t receipt = refusal_.throttled().receipt();
+  if (receipt == 0) return;
+  done = lifetime_.Guard([this, receipt, answer = std::move(done)](api::Reply& reply) mutable {
+    if (!reply.has_throttled()) sdk_tries_.Withdraw(receipt);
+    std::move(answer)(reply);
+  });
 }
 
 api::Reply Throttle::Refusal(const Arrival& arrival, const Bill& bill, const Allowance& exhausted) {

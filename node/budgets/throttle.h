@@ -18,6 +18,7 @@
 #include "node/budgets/costs.h"
 #include "node/budgets/sdk_tries.h"
 #include "node/budgets/upkeep.h"
+#include "node/environment/lifetime.h"
 #include "node/replica/replica.h"
 
 namespace fastpath::node {
@@ -49,7 +50,7 @@ class Throttle {
     kServeWithCapacity,  // Serve AskingForCapacity(request) instead.
     kServeShortPage,     // Serve it by ShortPages.
   };
-  // Unless it throttles the request, it wraps `done` to settle the cost.
+  // It may wrap `done`, as to settle the cost.
   Verdict Admit(const Arrival& arrival, ReplyDone& done);
   api::Reply TakeRefusal() { return std::move(refusal_); }  // Requires kThrottled.
   void TakeReceipt(uint64_t receipt) { sdk_tries_.TakeReceipt(receipt); }
@@ -79,6 +80,7 @@ class Throttle {
   Bill BillOf(const Arrival& arrival);
   // False if the request was throttled.
   bool Prepay(const Arrival& arrival, Bill& bill);
+  void WithdrawUnlessThrottled(ReplyDone& done);  // Call it after Prepay has refused.
   // `exhausted` is the allowance of the key or of one of the bill's lines.
   static api::Reply Refusal(const Arrival& arrival, const Bill& bill, const Allowance& exhausted);
   void AskIfNeeded(const Allowance& allowance, Micros now);
@@ -89,6 +91,7 @@ class Throttle {
   Micros next_early_report_ = 0;
   SdkTries sdk_tries_;
   api::Reply refusal_;
+  Lifetime lifetime_;
 };
 
 }  // namespace fastpath::node

@@ -183,6 +183,26 @@ TEST_F(ThrottledTries, AreInDoubtWhileAGatewayMaySendAnEarlierOneAgain) {
   }
 }
 
+TEST_F(ThrottledTries, AreAnsweredAtOnceAlsoAroundAHandOver) {
+  BeginInDebt();
+  std::vector<SimGateways::Response> responses;
+  testing::SimExecutor callers(&loop());
+  for (int turn = 0; turn < 3; ++turn) {
+    for (int call = 0; call < 200; ++call) {
+      callers.At(Now() + call * 500, [&, call] {
+        responses.push_back(gateways_->Send(call % 3, NewCall(/*transaction=*/call % 2 == 0)));
+      });
+    }
+    RunFor(kSecond / 20);
+    Must(HandOver(1, cluster().IdOf((LeaderOf(1).value() + 1) % 3)));
+    RunFor(3 * kSecond);
+  }
+  const auto throttled = [](const SimGateways::Response& response) {
+    return response->has_value() && response->value().status == 400;
+  };
+  EXPECT_EQ(std::ranges::count_if(responses, throttled), 600);
+}
+
 TEST_F(ThrottledTries, AreNotAProxysResendOfATryThatWasExecuted) {
   for (const bool transaction : {false, true}) {
     BeginWithoutBudget();
