@@ -35,8 +35,8 @@ constexpr char kRowsAreLost[] =
     "the engine has groups, but no identity, so it has lost rows. Replace this node (RUNBOOK.md, "
     "\"Lost node\"). If it was the only one, restore a backup into an empty data folder";
 constexpr char kEngineIsMissing[] =
-    "the log is that of an earlier cluster, but the engine is empty. Put the folder engine back. "
-    "For a new cluster, use an empty data folder";
+    "the log is that of an earlier cluster, but the engine is empty. Replace the folder engine by "
+    "the earlier one. For a new cluster, use an empty data folder";
 
 std::string Advertised(const std::string& told, const std::string& bound) {
   return told.empty() ? bound : told;
@@ -183,6 +183,8 @@ void Node::LogOpened(absl::StatusOr<std::unique_ptr<storage::RaftLog>> log, bool
 
 void Node::OpenMarks(std::optional<Identity> identity) {
   storage::RaftLog::Notes notes = log_->TakeNotes();
+  // The log must keep its notes, in case the engine is only away.
+  if (!identity && options_.seeds.empty() && RefusedOldLog()) return;
   // Without its engine, a log may have been one of another cluster.
   if (!identity) {
     for (const auto& [id, note] : std::exchange(notes, {})) {
@@ -361,8 +363,15 @@ void Node::IdentityLoaded(std::optional<Identity> identity) {
   Store(std::move(batch), [this] { Join(); });
 }
 
+// True if it has failed the node. The groups of a new cluster would replay such a log.
+bool Node::RefusedOldLog() {
+  if (log_->TakeRecovered().empty()) return false;
+  Fail(absl::DataLossError(kEngineIsMissing));
+  return true;
+}
+
 void Node::Bootstrap() {
-  if (!log_->TakeRecovered().empty()) return Fail(absl::DataLossError(kEngineIsMissing));
+  if (RefusedOldLog()) return;
   if (callbacks_.may_create) {
     if (absl::Status allowed = callbacks_.may_create(); !allowed.ok()) return Fail(allowed);
   }

@@ -175,6 +175,7 @@ class Node {
   void Build(const storage::RaftLog::Notes& notes);
   void BuildServices();
   void Describe(api::StatusResult& status) const;
+  bool RefusedOldLog();
   void Bootstrap();
   void Join();
   absl::Status InheritHold(uint32_t version);

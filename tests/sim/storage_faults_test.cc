@@ -253,8 +253,9 @@ TEST_F(StorageFaults, Case17_AClusterIsFoundedOnceAllSeedsAreKnownToBeInNone) {
 }
 
 TEST_F(StorageFaults, NoClusterIsFoundedOnTheLogOfAnother) {
-  StartCluster(Roomy(1, /*groups=*/2, /*nodes=*/1));
+  StartCluster(Roomy(1));
   Write("kept", "1");
+  RunFor(5 * kSecond);
   cluster().Kill(0, Death::kProcess);
   DiskImage other{.engine = std::make_unique<storage::SimStore>()};
   cluster().SwapDisk(0, other, DiskPart::kEngine);
@@ -264,6 +265,8 @@ TEST_F(StorageFaults, NoClusterIsFoundedOnTheLogOfAnother) {
   ASSERT_FALSE(cluster().up(0));
   cluster().SwapDisk(0, other, DiskPart::kEngine);
   cluster().Start(0);
+  RunFor(5 * kSecond);
+  EXPECT_FALSE(cluster().process(0)->rebuilder().alarmed()) << "the refused start changed the log";
   EXPECT_EQ(Read("kept"), "1");
 }
 
