@@ -21,7 +21,7 @@ class Names(stores.Case):
         self.sql(stores.AS_DAEMON, """UPDATE fastpath_rows."$named" SET at = at - interval '1 minute'""")
 
     def is_named(self, table):
-        return self.sql(f"""SELECT FROM fastpath_rows."$named" WHERE '{table}' = ANY (names) AND at > now() - interval '1 minute'""")
+        return self.sql(f"""SELECT 1 FROM fastpath_rows."$named" WHERE '{table}' = ANY (names) AND at > now() - interval '1 minute'""")
 
     def test_a_daemon_that_cannot_reach_fastpath_names_its_tables(self):
         self.create("cut_off")
