@@ -23,7 +23,10 @@ class Restores(Shop):
 
     def archive_two_tables(self):
         """Returns the archive of the table `lost`. The node that has written it has ended."""
-        self.begin_archives().end()
+        node = self.begin_archives()
+        eventually("the list of the archived tables has both, a few seconds after their archives begin",
+                   lambda: any('"lost"' in file.read_text() for file in self.here.glob("archive/archives/tables-*.json")))
+        node.end()
         self.do("backup verify archive --at latest")
         return self.here / next(each["path"] for each in json.loads(self.do("--json backup windows archive")) if each["table"] == "lost")
 
