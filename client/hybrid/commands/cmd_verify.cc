@@ -127,6 +127,7 @@ VerifyOptions OptionsOf(const PairConfig& config, const VerifyCommand& command) 
   options.remove_unknown = command.remove_unknown;
   options.rows_per_second = command.rows_per_second;
   if (command.watch && options.rows_per_second == 0) options.rows_per_second = kWatchRowsPerSecond;
+  if (!command.watch) options.progress = ProgressOnStderr();
   return options;
 }
 

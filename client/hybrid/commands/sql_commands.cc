@@ -19,18 +19,12 @@ namespace {
 
 constexpr size_t kSqlDifferencesShown = 20;
 constexpr double kSqlSegmentsLimit = 1'000'000;
-constexpr std::chrono::seconds kSqlProgressEvery{2};
 
 absl::Status CopyAgainAndWait(Postgres& postgres, client::Client& client, const std::string& table,
                               bool adopt, const std::stop_token& stop) {
   if (absl::Status asked = RestartSqlCopy(postgres, client, table, adopt); !asked.ok())
     return asked;
-  auto due = std::chrono::steady_clock::now() + kSqlProgressEvery;
-  return AwaitSqlCopy(postgres, table, stop, [&](uint64_t items) {
-    if (std::chrono::steady_clock::now() < due) return;
-    due += kSqlProgressEvery;
-    PrintTextLine(stderr, absl::StrCat(table, ": ", items, " items are copied"));
-  });
+  return AwaitSqlCopy(postgres, table, stop, ProgressOnStderr());
 }
 
 void AddKeyOfDifference(model::JsonWriter& json, const client::Key& key) {
@@ -96,7 +90,7 @@ bool VerifyTableInSql(const PairConfig::Sql& config, client::Client& client,
   const std::stop_token& stop = options.postgres.stop_token;
   const auto segments = static_cast<uint32_t>(std::min(1 / options.sample.part, kSqlSegmentsLimit));
   const SqlComparisonOptions part{static_cast<uint32_t>(options.sample.seed % segments), segments,
-                                  options.rows_per_second, stop};
+                                  options.rows_per_second, stop, options.progress};
   absl::StatusOr<Postgres> postgres = ConnectForSql(config, stop);
   const absl::StatusOr<SqlComparison> found =
       postgres.ok() ? CompareSqlCopy(*postgres, client, table, part) : postgres.status();

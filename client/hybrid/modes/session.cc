@@ -74,6 +74,7 @@ absl::Status ModeSession::Lock() {
 Verifier ModeSession::MakeVerifier() {
   VerifyOptions options{ServerOf(config())};
   options.postgres.stop_token = options_.stop;
+  options.progress = ProgressLines(options_.say);
   return {std::move(options), *client_, records_};
 }
 

@@ -84,7 +84,7 @@ absl::Status RestartSqlCopy(Postgres& postgres, client::Client& client, const st
 }
 
 absl::Status AwaitSqlCopy(Postgres& postgres, const std::string& table, const std::stop_token& stop,
-                          const std::function<void(uint64_t)>& progress) {
+                          const ProgressLines& progress) {
   using Clock = std::chrono::steady_clock;
   for (SqlRenewal renewal; SleepFor(kSlice, stop);) {
     absl::StatusOr<SqlCopies> copies = renewal.Read(postgres);
@@ -102,7 +102,9 @@ absl::Status AwaitSqlCopy(Postgres& postgres, const std::string& table, const st
           absl::StrCat("the SQL copy of ", table, " is not renewed: ",
                        copies->error.empty() ? "start `fastpath-pair run`" : copies->error));
     }
-    if (progress && !copy->live()) progress(copy->items_copied);
+    progress.Offer(copy->live()
+                       ? table + ": waiting for the SQL copy"
+                       : absl::StrCat(table, ": ", copy->items_copied, " items are copied"));
   }
   return StoppedError();
 }

@@ -3,14 +3,13 @@
 // Threads: the connection's; the calls block.
 #pragma once
 
-#include <cstdint>
-#include <functional>
 #include <stop_token>
 #include <string>
 
 #include "absl/status/statusor.h"
 #include "client/client.h"
 #include "client/hybrid/postgres/postgres.h"
+#include "client/hybrid/workers/progress_lines.h"
 
 namespace fastpath::hybrid {
 
@@ -20,9 +19,9 @@ absl::Status RestartSqlCopy(Postgres& postgres, client::Client& client, const st
                             bool adopt);
 
 // Waits until the table's view shows every write that was acknowledged before the call. It fails if
-// the copy has failed, or no daemon works on it. `progress` gets the items of a copy under way.
+// the copy has failed, or no daemon works on it.
 absl::Status AwaitSqlCopy(Postgres& postgres, const std::string& table, const std::stop_token& stop,
-                          const std::function<void(uint64_t)>& progress = nullptr);
+                          const ProgressLines& progress = {});
 
 // Drops the view and the rows, unless something depends on them, and closes the table's journal.
 // Returns what it has done, as lines for people.

@@ -313,6 +313,8 @@ absl::Status VerifyJudge::WaitUntilServed(Lsn position) {
                        " for 30 s, and ", LsnText(position),
                        " is needed. Check whether `fastpath-pair run` runs"));
     }
+    options_.progress.Offer(absl::StrCat(binding_->name(), ": waiting for the pair to reach ",
+                                         LsnText(position), "; it is at ", LsnText(served)));
     if (absl::Status status = Pause(kAskEvery); !status.ok()) return status;
   }
 }

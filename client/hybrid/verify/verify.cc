@@ -202,7 +202,7 @@ absl::Status Verifier::Attempt(Pass& pass, Comparison compare, bool& again) {
   }
   const RowReader reader(*binding, keys);
   VerifyJudge judge({options_.postgres, pass.repair, *view, pass.drafts, options_.repair,
-                     options_.remove_unknown},
+                     options_.remove_unknown, options_.progress},
                     client_, records_, *binding, reader, pass.copy,
                     [&pass](const Finding& finding) { pass.TellOnce(finding); });
   Work work{
@@ -354,6 +354,8 @@ size_t Verifier::PageSize(size_t limit) const {
 
 absl::Status Verifier::EndPiece(Work& work, size_t rows, bool in_page) {
   work.pass.cost.seen += rows;
+  options_.progress.Offer(
+      absl::StrCat(work.pass.mapping.name, ": ", work.pass.cost.seen, " rows and items are read"));
   const Clock::time_point due = work.pass.throttle->Charge(rows);
   if (absl::Status status = SettleSome(work, kManySuspects); !status.ok()) return status;
   if (in_page && work.pass.until != Clock::time_point::max()) return absl::OkStatus();

@@ -4,6 +4,7 @@ repaired, changes under way are none, and a program reads its own writes."""
 import contextlib
 import json
 import os
+import signal
 import socket
 import subprocess
 import sys
@@ -147,8 +148,12 @@ class VerifyTest(unittest.TestCase):
         done = threading.Event()
 
         def change():
-            """More than 1,000 rows a second, if the machine is free."""
+            """More than 1,000 rows a second, if the machine is free. A slow pair holds it back, or verify would wait ever longer."""
+            positions = []
             for _ in pair.effort.turns(done.is_set, 0.1):
+                positions.append(self.position())
+                if len(positions) > 3:
+                    self.wait(positions.pop(0))
                 self.sql(f"""DO $$ DECLARE k int; BEGIN FOR i IN 1..100 LOOP
                     k := 1 + floor(random() * 5000);
                     UPDATE {self.name} SET n = n + 1 WHERE id BETWEEN k AND k + 1;
@@ -176,6 +181,21 @@ class VerifyTest(unittest.TestCase):
             done.set()
             for writer in writers:
                 writer.join()
+
+    def test_a_long_verification_shows_its_progress(self):
+        self.begin(rows=200)
+        slow = self.pair("verify", "--rows-per-second", "100")
+        self.assertEqual(slow.returncode, 0, slow.stderr)
+        self.assertRegex(slow.stderr, rf"{self.name}: \d+ rows and items are read\n")
+        self.daemon.process.send_signal(signal.SIGSTOP)
+        self.sql(f"UPDATE {self.name} SET n = 0 WHERE id = 1")
+        with subprocess.Popen([pair.BIN / "fastpath-pair", "verify", "--config", self.daemon.config],
+                              stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as late:
+            told = any("waiting for the pair to reach" in line for line in late.stderr)
+            self.daemon.process.send_signal(signal.SIGCONT)
+            output, errors = late.communicate()
+        self.assertEqual((told, late.returncode), (True, 0), errors)
+        self.assertRegex(output, r"^verified through position \S+: 200 rows, 0 differences\n$")
 
     def test_a_sample_has_a_part_of_the_rows(self):
         self.begin(rows=5000)

@@ -186,6 +186,14 @@ class Commands(stores.Case):
         daemon.do("backfill", "--sql", "edited")
         self.assert_equal("edited")
 
+    def test_verify_shows_its_progress(self):
+        self.create("slow", items=({"id": str(number)} for number in range(200)))
+        daemon = self.daemon("slow")
+        self.wait("slow")
+        done = daemon.run("verify", "--json", "--rows-per-second", "50")
+        self.assertEqual((done.returncode, json.loads(done.stdout)["items"]), (0, 200), done.stderr)
+        self.assertRegex(done.stderr, r"slow: \d+ items are read\n")
+
     def test_verify_suspects_writes_that_are_on_their_way(self):
         self.create("moving")
         daemon = self.daemon("moving")
