@@ -96,8 +96,8 @@ list(JOIN FASTPATH_EMULATOR "" FASTPATH_EMULATOR)
 
 # fastpath_test(NAME sources... [TIMEOUT seconds] [LABELS labels...]): a suite of ctest, a target,
 # and a script bin/NAME that runs the tests of these sources in one process. The label rocksdb skips
-# it under ThreadSanitizer, and slow under any sanitizer. Sanitizers and emulators get five times the
-# time. A suite that is not slow gets the label quick, for `tests/run --quick`. Its program's name is a label too.
+# it under ThreadSanitizer, and slow under any sanitizer. Emulators get five times the time.
+# A suite that is not slow gets the label quick, for `tests/run --quick`. Its program's name is a label too.
 function(fastpath_test name)
   cmake_parse_arguments(ARG "" "TIMEOUT" "LABELS" ${ARGN})
   target_sources(${FASTPATH_TEST_PROGRAM} PRIVATE ${ARG_UNPARSED_ARGUMENTS})
@@ -115,7 +115,7 @@ function(fastpath_test name)
   if(NOT ARG_TIMEOUT)
     set(ARG_TIMEOUT 300)
   endif()
-  if(FASTPATH_SANITIZE OR CMAKE_CROSSCOMPILING)
+  if(CMAKE_CROSSCOMPILING)
     math(EXPR ARG_TIMEOUT "${ARG_TIMEOUT} * 5")
   endif()
   if(NOT "slow" IN_LIST ARG_LABELS)

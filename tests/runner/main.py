@@ -35,7 +35,7 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--failed", action="store_true", help="only suites whose last run failed")
     parser.add_argument("--resume", action="store_true", help="no suites whose last run passed")
     parser.add_argument("--strict", action="store_true", help="allow only the skips of expected_skips.txt")
-    parser.add_argument("--sanitized", action="store_true", help="a report of a sanitizer fails its suite")
+    parser.add_argument("--sanitized", action="store_true", help="a report of a sanitizer fails its suite, which gets five times the time")
     parser.add_argument("--results", default="results", help="the folder for the results, below BUILD")
     parser.add_argument("--jobs", default="1")
     parser.add_argument("--command", default="tests/run", help="the beginning of the command that repeats a suite")
@@ -78,6 +78,8 @@ def run(options: argparse.Namespace, chosen: list[Suite], short: ShortList, resu
     suites, skipped, passed = {suite.name: suite for suite in chosen}, skips.Skips(), set()
     for suite in chosen if options.sanitized else []:
         suite.command[:0] = [str(TESTS / "sanitizers/watch"), str(options.build / "reports" / suite.name)]
+        if "TIMEOUT" in suite.properties:
+            suite.properties["TIMEOUT"] *= 5
     with staged(options.build, chosen) as folder:
         for name, end, output in ctest.endings(folder, options.jobs):
             suite = suites[name]

@@ -122,6 +122,13 @@ class Runner(unittest.TestCase):
         self.runs("--sanitized", code=1)
         self.assertIn("FAILED: a\n", self.said)
 
+    def test_a_suite_has_more_time_under_a_sanitizer(self):
+        self.shell("a", 'cat "$0/../CTestTestfile.cmake" >seen', self.build / "bin")
+        with open(self.build / "CTestTestfile.cmake", "a") as file:
+            print("set_tests_properties(a PROPERTIES TIMEOUT 100)", file=file)
+        self.runs("--sanitized")
+        self.assertIn("TIMEOUT [==[500", (self.build / "seen").read_text())
+
     def test_a_suite_has_a_copy_of_the_programs_that_it_needs(self):
         for name in ("fastpathd", "fastpath", "libclock.so", "other"):
             (self.build / "bin" / name).write_text("old\n")
