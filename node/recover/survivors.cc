@@ -42,7 +42,11 @@ absl::Status Survivors::CheckCluster(const std::string& folder, storage::Engine&
   LoadIdentity(&engine, [&](auto loaded) { identity = std::move(loaded); });
   if (!identity.ok()) return identity.status();
   const std::string cluster = identity->value_or(Identity()).cluster_id;
-  if (cluster.empty()) return absl::FailedPreconditionError(folder + " never joined a cluster");
+  if (cluster.empty()) {
+    return absl::FailedPreconditionError(
+        folder +
+        " has no identity: its engine is lost or lacks rows, or it never joined a cluster");
+  }
   if (cluster_id_.empty()) cluster_id_ = cluster;
   if (cluster == cluster_id_) return absl::OkStatus();
   return absl::FailedPreconditionError(absl::StrCat(folder, " belongs to cluster ", Hex(cluster),
