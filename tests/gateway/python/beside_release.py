@@ -19,7 +19,7 @@ EXCUSED_LIMIT = 200
 PASSED = "passed: "
 
 
-class Result(unittest.TextTestResult):
+class Result(harness.support.skips.Result):
     def startTest(self, test: unittest.TestCase) -> None:
         signal.alarm(TEST_LIMIT_S)
         super().startTest(test)
