@@ -123,7 +123,7 @@ class Runner(unittest.TestCase):
         self.assertIn("FAILED: a\n", self.said)
 
     def test_a_suite_has_more_time_under_a_sanitizer(self):
-        self.shell("a", 'cat "$0/../CTestTestfile.cmake" >seen', self.build / "bin")
+        self.shell("a", "cat runs/*/CTestTestfile.cmake >seen")
         with open(self.build / "CTestTestfile.cmake", "a") as file:
             print("set_tests_properties(a PROPERTIES TIMEOUT 100)", file=file)
         self.runs("--sanitized")
