@@ -45,7 +45,8 @@ absl::Status Survivors::CheckCluster(const std::string& folder, storage::Engine&
   if (cluster.empty()) {
     return absl::FailedPreconditionError(
         folder +
-        " has no identity: its engine is lost or lacks rows, or it never joined a cluster");
+        " has no identity. Leave it out, or put its engine back. The engine is lost or lacks rows, "
+        "or the node never joined a cluster");
   }
   if (cluster_id_.empty()) cluster_id_ = cluster;
   if (cluster == cluster_id_) return absl::OkStatus();

@@ -92,7 +92,7 @@ def the_newest_replicas_and_tables_win(place):
     shutil.rmtree(place.folder / "half/engine")
     ports = " ".join(f"--{name}-listen 127.0.0.1:0" for name in ("client", "peer", "http", "gateway"))
     assert "the engine is empty" in place.sh(f"fastpathd --data half {ports}", code=1)
-    assert "its engine is lost" in place.sh("fastpathd recover --from half --data none", code=2)
+    assert "put its engine back" in place.sh("fastpathd recover --from half --data none", code=2)
 
 
 def lost_groups_get_the_shift_of_log_time(place):
