@@ -22,6 +22,7 @@ END $$;
 // with the oid that it names, and the daemon copies a restored one again. Replacing the view would
 // wait for the longest report, and make all new ones wait too. So would a new column.
 // "$named" has a row for each file. Its first row gives the daemons a minute to name older copies.
+// LOCK TABLE on a view also locks what it reads, so only a function may read pg_class.
 constexpr char kSqlStateTables[] = R"sql(
 CREATE TABLE IF NOT EXISTS fastpath_rows."$moment" (
   format integer PRIMARY KEY, cluster text NOT NULL, current_at timestamptz, error text);
@@ -35,12 +36,14 @@ CREATE TABLE IF NOT EXISTS fastpath_rows."$named" (
   digest text PRIMARY KEY, names text[] NOT NULL, at timestamptz NOT NULL);
 INSERT INTO fastpath_rows."$named" SELECT '', ARRAY(SELECT name FROM fastpath_rows."$copies"), now()
   ON CONFLICT DO NOTHING;
+CREATE OR REPLACE FUNCTION fastpath_rows.is_named(id oid, relation text) RETURNS boolean
+STABLE PARALLEL SAFE LANGUAGE sql
+RETURN EXISTS (SELECT FROM pg_class WHERE oid = id AND relname = relation::name);
 DO $$ BEGIN IF to_regclass('fastpath_sql.status') IS NULL THEN CREATE VIEW fastpath_sql.status AS
-  SELECT c.name, CASE WHEN c.state = 'live' AND r.oid IS NULL THEN 'restored' ELSE c.state END AS state,
-    CASE WHEN c.state = 'live' AND r.oid IS NOT NULL THEN m.current_at END AS current_at,
+  SELECT c.name, CASE WHEN c.state = 'live' AND NOT own THEN 'restored' ELSE c.state END AS state,
+    CASE WHEN c.state = 'live' AND own THEN m.current_at END AS current_at,
     coalesce(c.error, m.error) AS error, c.relation AS view, c.items_copied
-  FROM fastpath_rows."$moment" m, fastpath_rows."$copies" c
-    LEFT JOIN pg_class r ON r.oid = c.rows_oid AND r.relname = c.relation::name;
+  FROM fastpath_rows."$moment" m, fastpath_rows."$copies" c, fastpath_rows.is_named(c.rows_oid, c.relation) own;
 END IF; END $$;
 CREATE OR REPLACE FUNCTION fastpath_rows.guard() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN

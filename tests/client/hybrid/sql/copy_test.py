@@ -194,6 +194,14 @@ class Commands(stores.Case):
         self.assertEqual((done.returncode, json.loads(done.stdout)["items"]), (0, 200), done.stderr)
         self.assertRegex(done.stderr, r"slow: \d+ items are read\n")
 
+    def test_a_lock_on_a_view_spares_the_catalogue(self):
+        self.create("locked")
+        daemon = self.daemon("locked")
+        self.wait("locked")
+        daemon.end()
+        self.assertEqual(self.sql("""ALTER VIEW fastpath_sql.status OWNER TO CURRENT_USER; LOCK TABLE fastpath_sql.status;
+                                     SELECT 1 FROM pg_locks WHERE relation = 'pg_class'::regclass AND mode = 'AccessExclusiveLock'"""), [])
+
     def test_verify_suspects_writes_that_are_on_their_way(self):
         self.create("moving")
         daemon = self.daemon("moving")
