@@ -13,6 +13,7 @@
 #include "client/hybrid/modes/read_only.h"
 #include "client/hybrid/modes/shape.h"
 #include "client/hybrid/postgres/print.h"
+#include "client/hybrid/postgres/progress_lines.h"
 #include "client/hybrid/setup/admission.h"
 #include "client/hybrid/state/compared.h"
 #include "client/hybrid/workers/stop.h"
@@ -78,6 +79,7 @@ using ModesChange = absl::FunctionRef<absl::Status(ModeSession&, const Named&)>;
 absl::Status ChangeModes(client::Client& client, const PairConfig& config,
                          const ModesCommand& command, const Named& named, ModesChange change) {
   if (absl::Status own = CheckMayApply(client, config, command.config); !own.ok()) return own;
+  ProgressLines progress;
   const auto say = [](const std::string& line) { PrintTextLine(stderr, line); };
   absl::StatusOr<ModeSession> session = ModeSession::Open(
       client, {config, std::chrono::seconds(command.timeout_s), StopOnSignals(), say});

@@ -14,6 +14,7 @@
 #include "client/hybrid/commands/commands.h"
 #include "client/hybrid/commands/sql_commands.h"
 #include "client/hybrid/postgres/print.h"
+#include "client/hybrid/postgres/progress_lines.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/projector/notes.h"
 #include "client/hybrid/rows/choices.h"
@@ -127,7 +128,6 @@ VerifyOptions OptionsOf(const PairConfig& config, const VerifyCommand& command) 
   options.remove_unknown = command.remove_unknown;
   options.rows_per_second = command.rows_per_second;
   if (command.watch && options.rows_per_second == 0) options.rows_per_second = kWatchRowsPerSecond;
-  if (!command.watch) options.progress = ProgressOnStderr();
   return options;
 }
 
@@ -165,6 +165,8 @@ Exit RunVerify(const VerifyCommand& command) {
   Records records(*client, config->postgres.slot);
   VerifyOptions options = OptionsOf(*config, command);
   options.postgres.stop_token = stop;
+  std::optional<ProgressLines> progress;
+  if (!command.watch) progress.emplace();
   bool equal = true;
   do {
     if (with_mappings) equal &= VerifyMappings(*config, *mappings, records, command, options);
@@ -172,6 +174,7 @@ Exit RunVerify(const VerifyCommand& command) {
       equal &= VerifyTableInSql(config->sql, *client, table, options, command.json) ||
                (command.watch && stop.stop_requested());
     }
+    if (!command.watch && stop.stop_requested()) PrintError("the verification was interrupted");
     if (!command.watch) return equal && !stop.stop_requested() ? kOk : kRefused;
     ++options.sample.seed;
   } while (SleepFor(kBetweenRounds, stop));

@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/postgres/print.h"
+#include "client/hybrid/postgres/progress_lines.h"
 #include "client/hybrid/postgres/times.h"
 #include "client/hybrid/sql/comparison.h"
 #include "client/hybrid/sql/copies.h"
@@ -24,7 +25,7 @@ absl::Status CopyAgainAndWait(Postgres& postgres, client::Client& client, const 
                               bool adopt, const std::stop_token& stop) {
   if (absl::Status asked = RestartSqlCopy(postgres, client, table, adopt); !asked.ok())
     return asked;
-  return AwaitSqlCopy(postgres, table, stop, ProgressOnStderr());
+  return AwaitSqlCopy(postgres, table, stop);
 }
 
 void AddKeyOfDifference(model::JsonWriter& json, const client::Key& key) {
@@ -90,7 +91,7 @@ bool VerifyTableInSql(const PairConfig::Sql& config, client::Client& client,
   const std::stop_token& stop = options.postgres.stop_token;
   const auto segments = static_cast<uint32_t>(std::min(1 / options.sample.part, kSqlSegmentsLimit));
   const SqlComparisonOptions part{static_cast<uint32_t>(options.sample.seed % segments), segments,
-                                  options.rows_per_second, stop, options.progress};
+                                  options.rows_per_second, stop};
   absl::StatusOr<Postgres> postgres = ConnectForSql(config, stop);
   const absl::StatusOr<SqlComparison> found =
       postgres.ok() ? CompareSqlCopy(*postgres, client, table, part) : postgres.status();
@@ -112,6 +113,7 @@ Exit CopyTableToSqlAgain(const PairConfig& config, const std::string& table, boo
   if (!client.ok()) return Refused(client.status());
   absl::StatusOr<Postgres> postgres = ConnectForSql(config.sql);
   if (!postgres.ok()) return Refused(postgres.status());
+  ProgressLines progress;
   const absl::Status status = wait ? CopyAgainAndWait(*postgres, *client, table, adopt, {})
                                    : RestartSqlCopy(*postgres, *client, table, adopt);
   return status.ok() ? kOk : Refused(status);

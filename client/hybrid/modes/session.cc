@@ -1,6 +1,7 @@
 #include "client/hybrid/modes/session.h"
 
 #include "absl/strings/str_cat.h"
+#include "client/hybrid/postgres/progress_lines.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/projector/table_change.h"
 #include "client/hybrid/workers/worker.h"
@@ -74,7 +75,6 @@ absl::Status ModeSession::Lock() {
 Verifier ModeSession::MakeVerifier() {
   VerifyOptions options{ServerOf(config())};
   options.postgres.stop_token = options_.stop;
-  options.progress = ProgressLines(options_.say);
   return {std::move(options), *client_, records_};
 }
 
@@ -123,6 +123,7 @@ absl::Status ModeSession::Await(absl::FunctionRef<absl::Status()> look) const {
   for (; !options_.stop.stop_requested(); SleepFor(kAwaitEvery, options_.stop)) {
     absl::Status status = look();
     if (!absl::IsUnavailable(status)) return status;
+    ProgressLines::Offer("waiting: " + Words(status));
     if (std::chrono::steady_clock::now() < until) continue;
     return absl::DeadlineExceededError(
         absl::StrCat("after ", options_.limit.count(), " s: ", status.message()));
@@ -160,7 +161,6 @@ absl::Status ModeSession::AwaitCopy(const std::string& mapping) {
     if (!absl::IsDeadlineExceeded(status) || !copying) return status;
     if (records_.ReadActive().value_or("").empty())
       return absl::DeadlineExceededError(absl::StrCat(status.message(), kCheckDaemon));
-    Say(Words(status));
   }
 }
 

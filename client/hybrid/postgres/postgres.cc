@@ -15,6 +15,7 @@
 #include "absl/strings/str_replace.h"
 #include "client/hybrid/postgres/hidden_read_only.h"
 #include "client/hybrid/postgres/postgres_advice.h"
+#include "client/hybrid/postgres/progress_lines.h"
 #include "client/hybrid/postgres/refusals.h"
 #include "client/hybrid/postgres/settings.h"
 #include "client/hybrid/postgres/silence.h"
@@ -328,7 +329,9 @@ absl::StatusOr<pg_result*> Postgres::NextResult(const std::string& trying,
       return absl::DeadlineExceededError(
           ErrorText(trying, where_, "", "it took longer than its time limit"));
     }
-    if (Clock::now() >= long_from && !LongWaitRule::Allows()) {
+    const bool is_long = Clock::now() >= long_from;
+    if (is_long) ProgressLines::Offer("waiting for PostgreSQL to " + trying);
+    if (is_long && !LongWaitRule::Allows()) {
       Cancel();
       return absl::DeadlineExceededError(
           ErrorText(trying, where_, "", "it is slow, and waits for its turn among slow mappings"));

@@ -8,7 +8,6 @@
 #include <string>
 #include <string_view>
 
-#include "client/hybrid/workers/progress_lines.h"
 #include "partition/model/printable.h"
 
 namespace fastpath::hybrid {
@@ -23,10 +22,6 @@ inline void PrintText(std::FILE* to, std::string_view text) {
 
 inline void PrintTextLine(std::FILE* to, std::string_view line) {
   PrintText(to, std::string(line) + "\n");
-}
-
-inline ProgressLines ProgressOnStderr() {
-  return ProgressLines([](const std::string& line) { PrintTextLine(stderr, line); });
 }
 
 }  // namespace fastpath::hybrid

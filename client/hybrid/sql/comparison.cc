@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/types/span.h"
+#include "client/hybrid/postgres/progress_lines.h"
 #include "client/hybrid/rows/launch.h"
 #include "client/hybrid/sql/copies.h"
 #include "client/hybrid/sql/row.h"
@@ -60,7 +61,7 @@ class SqlComparer {
       scanned += page->items.size();
       sieve_.Sift(table_, page->items);
       if (absl::Status compared = ComparePage(*page); !compared.ok()) return compared;
-      options_.progress.Offer(absl::StrCat(table_.name(), ": ", scanned, " items are read"));
+      ProgressLines::Offer(absl::StrCat(table_.name(), ": ", scanned, " items are read"));
       scan.StartAfter(page->last_key);
       const uint64_t rate = options_.rows_per_second;
       const std::chrono::milliseconds due(rate == 0 ? 0 : 1000 * scanned / rate);
@@ -162,8 +163,7 @@ class SqlComparer {
   absl::Status JudgeSuspects() {
     absl::Status status;
     for (int look = 0; look <= kSqlRechecks && status.ok() && !suspects_.empty(); ++look) {
-      if (look > 0)
-        status = AwaitSqlCopy(postgres_, table_.name(), options_.stop, options_.progress);
+      if (look > 0) status = AwaitSqlCopy(postgres_, table_.name(), options_.stop);
       std::vector<std::string> ids;
       for (const auto& [id, suspect] : suspects_) ids.push_back(id);
       for (size_t first = 0; first < ids.size() && status.ok(); first += kSqlSuspectsAtOnce) {
@@ -228,7 +228,7 @@ absl::StatusOr<SqlComparison> CompareSqlCopy(Postgres& postgres, client::Client&
   absl::StatusOr<SqlCopies> copies = cluster.ok() ? ReadSqlCopies(postgres) : cluster.status();
   if (!copies.ok()) return copies.status();
   absl::Status status = copies->CheckCluster(*cluster);
-  if (status.ok()) status = AwaitSqlCopy(postgres, table, options.stop, options.progress);
+  if (status.ok()) status = AwaitSqlCopy(postgres, table, options.stop);
   if (!status.ok()) return status;
   copies = ReadSqlCopies(postgres);  // Its choice may have changed meanwhile.
   if (!copies.ok()) return copies.status();

@@ -14,7 +14,6 @@
 #include "absl/status/statusor.h"
 #include "client/client.h"
 #include "client/hybrid/postgres/postgres.h"
-#include "client/hybrid/workers/progress_lines.h"
 
 namespace fastpath::hybrid {
 
@@ -25,7 +24,6 @@ struct SqlComparisonOptions {
   uint32_t segments = 1;
   uint64_t rows_per_second = 0;  // 0: no limit.
   std::stop_token stop = {};
-  ProgressLines progress = {};
 };
 
 struct SqlComparison {

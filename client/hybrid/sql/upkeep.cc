@@ -4,6 +4,7 @@
 #include <chrono>
 
 #include "absl/strings/str_cat.h"
+#include "client/hybrid/postgres/progress_lines.h"
 #include "client/hybrid/postgres/times.h"
 #include "client/hybrid/sql/copies.h"
 #include "client/hybrid/sql/row.h"
@@ -83,8 +84,8 @@ absl::Status RestartSqlCopy(Postgres& postgres, client::Client& client, const st
   return postgres.Query(sql + "COMMIT", "ask for a new copy of " + table).status();
 }
 
-absl::Status AwaitSqlCopy(Postgres& postgres, const std::string& table, const std::stop_token& stop,
-                          const ProgressLines& progress) {
+absl::Status AwaitSqlCopy(Postgres& postgres, const std::string& table,
+                          const std::stop_token& stop) {
   using Clock = std::chrono::steady_clock;
   for (SqlRenewal renewal; SleepFor(kSlice, stop);) {
     absl::StatusOr<SqlCopies> copies = renewal.Read(postgres);
@@ -102,9 +103,9 @@ absl::Status AwaitSqlCopy(Postgres& postgres, const std::string& table, const st
           absl::StrCat("the SQL copy of ", table, " is not renewed: ",
                        copies->error.empty() ? "start `fastpath-pair run`" : copies->error));
     }
-    progress.Offer(copy->live()
-                       ? table + ": waiting for the SQL copy"
-                       : absl::StrCat(table, ": ", copy->items_copied, " items are copied"));
+    ProgressLines::Offer(renewal.renewed() && copy->items_copied > 0
+                             ? absl::StrCat(table, ": ", copy->items_copied, " items are copied")
+                             : table + ": waiting for the daemon");
   }
   return StoppedError();
 }

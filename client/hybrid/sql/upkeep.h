@@ -9,7 +9,6 @@
 #include "absl/status/statusor.h"
 #include "client/client.h"
 #include "client/hybrid/postgres/postgres.h"
-#include "client/hybrid/workers/progress_lines.h"
 
 namespace fastpath::hybrid {
 
@@ -20,8 +19,8 @@ absl::Status RestartSqlCopy(Postgres& postgres, client::Client& client, const st
 
 // Waits until the table's view shows every write that was acknowledged before the call. It fails if
 // the copy has failed, or no daemon works on it.
-absl::Status AwaitSqlCopy(Postgres& postgres, const std::string& table, const std::stop_token& stop,
-                          const ProgressLines& progress = {});
+absl::Status AwaitSqlCopy(Postgres& postgres, const std::string& table,
+                          const std::stop_token& stop);
 
 // Drops the view and the rows, unless something depends on them, and closes the table's journal.
 // Returns what it has done, as lines for people.

@@ -9,6 +9,7 @@
 #include "absl/container/flat_hash_set.h"
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/postgres/hazards.h"
+#include "client/hybrid/postgres/progress_lines.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/postgres/times.h"
 #include "client/hybrid/projector/give_way.h"
@@ -313,8 +314,8 @@ absl::Status VerifyJudge::WaitUntilServed(Lsn position) {
                        " for 30 s, and ", LsnText(position),
                        " is needed. Check whether `fastpath-pair run` runs"));
     }
-    options_.progress.Offer(absl::StrCat(binding_->name(), ": waiting for the pair to reach ",
-                                         LsnText(position), "; it is at ", LsnText(served)));
+    ProgressLines::Offer(absl::StrCat(binding_->name(), ": waiting for the pair to reach ",
+                                      LsnText(position), "; it is at ", LsnText(served)));
     if (absl::Status status = Pause(kAskEvery); !status.ok()) return status;
   }
 }

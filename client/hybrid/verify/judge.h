@@ -36,7 +36,6 @@
 #include "client/hybrid/state/records.h"
 #include "client/hybrid/verify/rows.h"
 #include "client/hybrid/verify/view.h"
-#include "client/hybrid/workers/progress_lines.h"
 
 namespace fastpath::hybrid {
 
@@ -58,7 +57,6 @@ struct VerifyJudgeOptions {
   // background verifier does not.
   bool removes_drafts = false;
   bool removes_unknown = false;  // It also removes items that the mapping never wrote.
-  ProgressLines progress = {};
 };
 
 class VerifyJudge {

@@ -13,6 +13,7 @@
 #include "client/hybrid/join/source.h"
 #include "client/hybrid/join/whole_rows.h"
 #include "client/hybrid/postgres/catalog.h"
+#include "client/hybrid/postgres/progress_lines.h"
 #include "client/hybrid/postgres/times.h"
 #include "client/hybrid/rows/items.h"
 #include "client/hybrid/rows/launch.h"
@@ -136,6 +137,7 @@ struct Verifier::Pass {
   size_t suspects_bytes = 0;                // The judge reads their rows and items together.
   absl::flat_hash_set<uint64_t> told = {};  // Hashes of keys.
   uint64_t unfit_rows = 0;
+  uint64_t items = 0;                     // Read so far.
   std::optional<uint64_t> strays = {};    // As for VerifyReport. Nothing: they are not counted.
   std::optional<Throttle> throttle = {};  // Persist makes it.
   VerifyCost cost = {};
@@ -202,7 +204,7 @@ absl::Status Verifier::Attempt(Pass& pass, Comparison compare, bool& again) {
   }
   const RowReader reader(*binding, keys);
   VerifyJudge judge({options_.postgres, pass.repair, *view, pass.drafts, options_.repair,
-                     options_.remove_unknown, options_.progress},
+                     options_.remove_unknown},
                     client_, records_, *binding, reader, pass.copy,
                     [&pass](const Finding& finding) { pass.TellOnce(finding); });
   Work work{
@@ -354,8 +356,6 @@ size_t Verifier::PageSize(size_t limit) const {
 
 absl::Status Verifier::EndPiece(Work& work, size_t rows, bool in_page) {
   work.pass.cost.seen += rows;
-  options_.progress.Offer(
-      absl::StrCat(work.pass.mapping.name, ": ", work.pass.cost.seen, " rows and items are read"));
   const Clock::time_point due = work.pass.throttle->Charge(rows);
   if (absl::Status status = SettleSome(work, kManySuspects); !status.ok()) return status;
   if (in_page && work.pass.until != Clock::time_point::max()) return absl::OkStatus();
@@ -383,6 +383,7 @@ absl::Status Verifier::CompareRows(Work& work) {
     pass.place.rows += size;
     pass.place.last = pages.last();
     pass.place.rows_done = pages.done();
+    ProgressLines::Offer(absl::StrCat(pass.mapping.name, ": ", pass.place.rows, " rows are read"));
     status = EndPiece(work, size, pages.in_page());
     if (!status.ok()) return status;
   }
@@ -453,6 +454,9 @@ absl::Status Verifier::CompareItems(Work& work) {
     }
     pass.place.last_item = page->last_key;
     pass.place.done = !page->last_key;
+    work.pass.items += page->items.size();
+    ProgressLines::Offer(absl::StrCat(work.pass.mapping.name, ": all rows and ", work.pass.items,
+                                      " items are read"));
     status = EndPiece(work, page->items.size());
     if (!status.ok()) return status;
   }

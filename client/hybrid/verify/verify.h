@@ -37,7 +37,6 @@ struct VerifyOptions {
   bool repair = false;
   uint64_t rows_per_second = 0;  // 0: no limit.
   bool remove_unknown = false;   // As VerifyJudgeOptions::removes_unknown.
-  ProgressLines progress = {};
 };
 
 // Binds the mapping to the rows that ReadSource has described.

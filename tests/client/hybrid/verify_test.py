@@ -186,7 +186,7 @@ class VerifyTest(unittest.TestCase):
         self.begin(rows=200)
         slow = self.pair("verify", "--rows-per-second", "100")
         self.assertEqual(slow.returncode, 0, slow.stderr)
-        self.assertRegex(slow.stderr, rf"{self.name}: \d+ rows and items are read\n")
+        self.assertRegex(slow.stderr, rf"{self.name}: (\d+ rows|all rows and \d+ items) are read\n")
         self.daemon.process.send_signal(signal.SIGSTOP)
         self.sql(f"UPDATE {self.name} SET n = 0 WHERE id = 1")
         with subprocess.Popen([pair.BIN / "fastpath-pair", "verify", "--config", self.daemon.config],
@@ -196,6 +196,22 @@ class VerifyTest(unittest.TestCase):
             output, errors = late.communicate()
         self.assertEqual((told, late.returncode), (True, 0), errors)
         self.assertRegex(output, r"^verified through position \S+: 200 rows, 0 differences\n$")
+
+    def test_a_verification_tells_that_it_waits_for_postgresql_and_outlives_its_reader(self):
+        self.begin(rows=100)
+        for blocker, stop in ((f"LOCK TABLE {self.name}", False), ("SELECT txid_current()", True)):
+            with session() as other:
+                other("BEGIN; " + blocker)
+                verify = self.enterContext(subprocess.Popen(
+                    [pair.BIN / "fastpath-pair", "verify", "--config", self.daemon.config, "--rows-per-second", "50"],
+                    stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True))
+                self.assertTrue(any("waiting for PostgreSQL to" in line for line in verify.stderr), blocker)
+                if stop:
+                    verify.send_signal(signal.SIGINT)
+                    self.assertIn("was interrupted", verify.stderr.read())
+                verify.stderr.close()
+            self.assertEqual(verify.wait(), int(stop))
+            self.item("update", "--key", "1", "--set", "n=0")  # A difference makes the next one wait for open transactions.
 
     def test_a_sample_has_a_part_of_the_rows(self):
         self.begin(rows=5000)
