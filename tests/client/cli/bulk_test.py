@@ -12,6 +12,10 @@ from regions import Regions
 from shop import ALL_TYPES, BIN, Shop
 
 
+def is_sanitized(by):
+    return f"lib{by}".encode() in (BIN / "fastpath").read_bytes()
+
+
 class Bulk(Shop):
     def test_a_deletion_is_asked_saved_and_undone(self):
         self.fill([{"id": {"N": str(n)}, "status": {"S": "open" if n % 4 else "test"}, **ALL_TYPES} for n in range(1000)])
@@ -166,8 +170,8 @@ class Bulk(Shop):
     def test_numbers_that_are_long_as_text(self):
         self.fill([])
         self.do("import T", text='{"id": 1, "a": [' + ",".join(["1E+125"] * 130_000) + "]}")
-        # AddressSanitizer reserves far more.
-        limited = () if b"libasan" in (BIN / "fastpath").read_bytes() else ("prlimit", f"--data={256 << 20}")
+        # A sanitizer reserves far more.
+        limited = () if is_sanitized("asan") or is_sanitized("tsan") else ("prlimit", f"--data={256 << 20}")
         for number, change in enumerate(("update T --set b=1", "delete T")):
             self.do(f"item {change} --where TRUE --yes --save {number}", before=limited)
             self.assertEqual(self.do(f"item undo T {number}", before=limited), "restored 1 items\n")
@@ -270,6 +274,7 @@ class Bulk(Shop):
         self.assertEqual(self.contents(), before)
         self.assertLess(whole, 2 * self.peak_kb("item undo T parts", printed="restored 0"))
 
+    @unittest.skipIf(is_sanitized("tsan"), "ThreadSanitizer multiplies the memory")
     def test_an_oversized_item_is_refused_before_it_is_parsed(self):
         self.fill([])
         for line in ("item put T -", "import T"):
@@ -278,6 +283,7 @@ class Bulk(Shop):
             self.assertLess(many - few, 100_000)
         self.do("item put T -", "has over 50 MiB", code=1, text=" " * (51 << 20))
 
+    @unittest.skipIf(is_sanitized("tsan"), "ThreadSanitizer multiplies the memory")
     def test_memory_does_not_grow(self):
         count = amount(3000, 100_000)
         self.fill([{"id": f"{n:08}" + "k" * 2000, "n": n, "a": "x" * 4000} for n in range(count)], "--partition-key id")
