@@ -154,9 +154,8 @@ absl::Status ModeSession::AwaitCopy(const std::string& mapping) {
         return absl::FailedPreconditionError(
             absl::StrCat("mapping ", mapping, " is stopped: ", record.reason));
       if (record.state == MappingRecord::State::kLive && !record.sweep) return absl::OkStatus();
-      return absl::UnavailableError(absl::StrCat("mapping ", mapping, " is being copied, ",
-                                                 record.rows, " of about ", record.expected,
-                                                 " rows"));
+      return absl::UnavailableError(
+          absl::StrCat("mapping ", mapping, " is being copied, ", record.rows, " rows so far"));
     });
     if (!absl::IsDeadlineExceeded(status) || !copying) return status;
     if (records_.ReadActive().value_or("").empty())
