@@ -198,7 +198,7 @@ class VerifyTest(unittest.TestCase):
         self.assertRegex(output, r"^verified through position \S+: 200 rows, 0 differences\n$")
 
     def test_a_verification_tells_that_it_waits_for_postgresql_and_outlives_its_reader(self):
-        self.begin(rows=100)
+        self.begin(rows=200)  # They take so long that more lines follow the first.
         for blocker, stop in ((f"LOCK TABLE {self.name}", False), ("SELECT txid_current()", True)):
             with session() as other:
                 other("BEGIN; " + blocker)
