@@ -182,15 +182,16 @@ class Refusals(Case):
 
     @effort.only_long
     @unittest.skipUnless(RELEASE, "FASTPATH_LAST_RELEASE is not set")
-    def test_it_refuses_beside_a_node_of_the_last_release(self):
+    def test_it_erases_beside_nodes_of_the_last_release(self):
         self.start(RELEASE, RELEASE, RELEASE)
+        self.put(id=1, name=self.marker)
+        eventually("all nodes have it", lambda: all(self.holders()))
         self.nodes[0].end()
         self.nodes[0].program, self.nodes[0].programs = BIN / "fastpathd", BIN
         self.nodes[0].start()
-        done = self.nodes[0].run("--timeout", "60", "cluster", "erase")
-        self.assertEqual((done.returncode, done.stdout), (1, ""))
-        self.assertIn("node 2 runs a release that cannot erase", done.stderr)
-        self.assertNotIn("scrub_began", self.nodes[0].log())
+        self.fastpath("item", "delete", "people", "--key", "1")
+        self.erase()
+        self.assertEqual(self.holders(), [set()] * 3)
 
 
 if __name__ == "__main__":

@@ -53,7 +53,7 @@ class Everything(unittest.TestCase):
             self.run_without_faults()
             if RELEASE:
                 self.upgrade()
-            self.world.copy_to_sql(*ARCHIVED)  # The last release has no such copies.
+            self.world.copy_to_sql(*ARCHIVED)
             self.run_faults()
             self.judge_end()
             self.judge_restores()

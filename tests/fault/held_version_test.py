@@ -5,6 +5,7 @@ import itertools
 import json
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 import threading
@@ -15,7 +16,9 @@ import effort
 from buggy import BIN, SMALL_LOG, TABLE, WithNodes
 from node import eventually
 
-RELEASE, RELEASED_VERSION = os.environ.get("FASTPATH_LAST_RELEASE"), 28
+RELEASE, RELEASED_VERSION = os.environ.get("FASTPATH_LAST_RELEASE"), 29
+NEWEST = int(re.search(r"command version (\d+)", subprocess.check_output([BIN / "fastpathd", "--version"], text=True))[1])
+HELD = min(RELEASED_VERSION, NEWEST - 1)  # Only an older version can be held.
 
 
 class HeldVersion(WithNodes):
@@ -39,14 +42,14 @@ class HeldVersion(WithNodes):
             self.assertTrue(os.path.samefile(f"/proc/{node.process.pid}/exe", self.programs / "fastpathd"))
 
     def expect_no_way_back(self, folder):
-        eventually("the version rises", lambda: min(self.versions()) > RELEASED_VERSION)
+        eventually("the version rises", lambda: min(self.versions()) > HELD)
         self.install(folder)
         self.assertRegex(self.nodes[0].run("cluster", "rolling-restart").stderr, "(?s)is too old.*no node was restarted")
         self.install(BIN)
 
     def test_the_file_holds_the_version_until_it_is_removed(self):
         self.install(BIN)
-        node = self.add("--groups=1", programs=self.programs, settings=f"command_version = {RELEASED_VERSION}\n")
+        node = self.add("--groups=1", programs=self.programs, settings=f"command_version = {HELD}\n")
         hold = node.data / "HOLD_VERSION"
         node.config.write_text(SMALL_LOG)
         node.end()
@@ -55,11 +58,11 @@ class HeldVersion(WithNodes):
             self.assertEqual(subprocess.run([node.program, "check", *node.flags()], capture_output=True, check=False).returncode, 2)
         node.relaunch()
         self.assertEqual(node.exit_code(), 2)
-        hold.write_text(f"{RELEASED_VERSION}\n")
+        hold.write_text(f"{HELD}\n")
         node.start()
         node.fill(1)
         node.expect_warnings()
-        self.assertIn(f"HOLD_VERSION is {RELEASED_VERSION} on node 1", node.fastpath("cluster", "status"))
+        self.assertIn(f"HOLD_VERSION is {HELD} on node 1", node.fastpath("cluster", "status"))
         other = self.add()
         self.add()
         node.wait_for_cluster(3)
@@ -69,17 +72,17 @@ class HeldVersion(WithNodes):
             joined.start()
         node.expect_warnings("nodes 2, 3 did not start with the same HOLD_VERSION")
         eventually("the moves say why they wait", lambda: "but node 2 has command version" in node.run("cluster", "status").stdout)
-        self.assertEqual(self.versions(), {RELEASED_VERSION})
+        self.assertEqual(self.versions(), {HELD})
 
         hold.unlink()
         node.end()
         node.start()
         node.wait_for_cluster(3)
-        (self.here / "fastpathd").write_text(f"#!/bin/sh\necho 'fastpathd 0.2.0 (command version {RELEASED_VERSION})'\n")
+        (self.here / "fastpathd").write_text(f"#!/bin/sh\necho 'fastpathd 0.2.0 (command version {HELD})'\n")
         (self.here / "fastpathd").chmod(0o755)
         self.expect_no_way_back(self.here)
 
-        hold.write_text(f"{RELEASED_VERSION}\n")
+        hold.write_text(f"{HELD}\n")
         node.end()
         node.start()
         other.expect_warnings("node 1 cannot hold a command version that the cluster has passed")
@@ -87,15 +90,15 @@ class HeldVersion(WithNodes):
     def test_a_node_with_a_lost_volume_inherits_the_hold(self):
         for number in (1, 2, 3):
             (self.here / f"private_node{number}").mkdir()
-            (self.here / f"private_node{number}/HOLD_VERSION").write_text(f"{RELEASED_VERSION}\n")
+            (self.here / f"private_node{number}/HOLD_VERSION").write_text(f"{HELD}\n")
         first, lost = self.start_three(groups=1), self.nodes[2]
         lost.kill()
         shutil.rmtree(lost.data)
         lost.start()
         first.fastpath("--timeout", "60", "cluster", "remove", "3")
         first.expect_warnings()
-        self.assertEqual((lost.data / "HOLD_VERSION").read_text(), f"{RELEASED_VERSION}\n")
-        self.assertEqual([replica["command_version"] for replica in lost.status()["replicas"]], [RELEASED_VERSION] * 2)
+        self.assertEqual((lost.data / "HOLD_VERSION").read_text(), f"{HELD}\n")
+        self.assertEqual([replica["command_version"] for replica in lost.status()["replicas"]], [HELD] * 2)
 
     def test_a_drained_node_that_is_off_blocks_no_split_after_a_restart(self):
         first, drained = (self.add("--groups=1", settings="replication_factor = 1\n") for _ in range(2))
@@ -129,6 +132,10 @@ class HeldVersion(WithNodes):
         archive = self.here / "archive"
         archive.mkdir()
         options = dict(programs=self.programs, settings=f'[backup]\nfolder = "{archive}"\narchive_interval_ms = 1000\n')
+        holds = [self.here / f"private_node{number}/HOLD_VERSION" for number in range(1, 5)]
+        for hold in holds:
+            hold.parent.mkdir(exist_ok=True)
+            hold.write_text(f"{HELD}\n")
         self.install(RELEASE)
         first = self.start_three(groups=2, **options)
         first.fill(0, "--recovery", "1d", "--stream", "both", "--ttl", "until", "--global-index", "by_note=note:S")
@@ -140,16 +147,12 @@ class HeldVersion(WithNodes):
                             "--at", f"@{second}", "--table", f"{TABLE}={copy}"], check=True)
             for table in (TABLE, copy):
                 self.assertLessEqual(names, {json.loads(line)["id"]["S"] for line in first.items(table)})
-        holds = [self.here / f"private_node{number}/HOLD_VERSION" for number in range(1, 5)]
-        for hold in holds:
-            hold.parent.mkdir(exist_ok=True)
-            hold.write_text(f"{RELEASED_VERSION}\n")
         with self.writing() as acknowledged:
             self.restart_into(BIN)
             self.add(**options)  # It gets its replicas as snapshots from the new program.
             first.fastpath("--timeout", "60", "cluster", "split", "1", "--force")
             first.fastpath("--timeout", "60", "cluster", "balance")
-            self.assertEqual(self.versions(), {RELEASED_VERSION})
+            self.assertEqual(self.versions(), {HELD})
             expect_archived(set(acknowledged), "held")
             self.assertIn("on nodes 1, 2, 3, 4", first.fastpath("cluster", "status"))
             self.install(RELEASE)
@@ -164,7 +167,9 @@ class HeldVersion(WithNodes):
         for hold in holds:
             hold.unlink()
         self.restart_into(BIN)
-        self.expect_no_way_back(RELEASE)
+        eventually("the version rises", lambda: self.versions() == {NEWEST})
+        if NEWEST > RELEASED_VERSION:
+            self.expect_no_way_back(RELEASE)
 
 
 if __name__ == "__main__":

@@ -2,7 +2,6 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include <cstdlib>
 #include <string>
 #include <vector>
 
@@ -147,10 +146,7 @@ TEST_F(IndexesTest, TheSingleTableExampleFindsOrdersBothWays) {
 TEST_F(IndexesTest, TheVectorExampleFindsTheNearestAlsoAfterARestore) {
   auto docs = client::Client::Connect({.endpoints = cluster_.endpoints()});
   ASSERT_TRUE(docs.ok());
-  // A node of the last release does not know vector indexes (tests/release/mixed.py).
-  const bool beside_last_release = std::getenv("FASTPATH_UPGRADED") != nullptr;
-  ASSERT_EQ(CreateDocs(*docs), !beside_last_release);
-  if (beside_last_release) return;
+  ASSERT_TRUE(CreateDocs(*docs));
   ASSERT_TRUE(AddDoc(*docs, "across", {0, 1, 0}));
   ASSERT_TRUE(AddDoc(*docs, "along", {2, 0, 0}));
   EXPECT_FALSE(AddDoc(*docs, "short", {1, 0}));

@@ -5,7 +5,7 @@ import yaml
 import manual
 from namespace import NEW, OLD, eventually, is_ready
 
-RELEASE = "d413bc6c"  # The commit of the image OLD.
+RELEASE = "dde2ca12"  # The commit of the image OLD.
 
 
 def secrets_of(space):

@@ -1,11 +1,14 @@
 """The plain manifest, and an upgrade from the last release."""
 
+import re
+
 import manual
 from manual import ROOT
 from namespace import NEW, OLD, eventually
 
 FILE = "cluster/container/kubernetes.yaml"
-RELEASED_VERSION = 28
+RELEASED_VERSION = 29
+NEWEST_VERSION = int(re.findall(r"kCommandVersion = (\d+)", (ROOT / "partition/commands/command_version.h").read_text())[0])
 # The application's variables, which the chart would put into this Secret.
 CLIENT = """read -r id secret <secrets/admin.key
 kubectl create secret generic fastpath-client --from-file secrets/ca.crt \\
@@ -38,8 +41,9 @@ def expect(space, image, held, pods=3):
     """`held`: whether the cluster is still at the last release's command version."""
     assert [pod["spec"]["containers"][0]["image"] for pod in space.pods().values()] == [image] * pods
     assert [node["id"] for node in space.status()["nodes"]] == list(range(1, pods + 1)), "a pod has lost its volume"
-    eventually(f"held: {held}", lambda: {replica.get("command_version", 0) == RELEASED_VERSION
-                                         for group in space.status()["groups"] for replica in group["replicas"]} == {held})
+    version = RELEASED_VERSION if held else NEWEST_VERSION
+    eventually(f"held: {held}", lambda: {replica.get("command_version", 0)
+                                         for group in space.status()["groups"] for replica in group["replicas"]} == {version})
 
 
 def the_manifest_shrinks_safely_and_is_deleted_at_once(space):

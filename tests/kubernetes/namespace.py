@@ -17,7 +17,7 @@ import yaml
 import manual
 from manual import ROOT
 
-NEW, OLD, TOOLS = "localhost/fastpath:dev", "localhost/fastpath:0.5", "localhost/tools:dev"
+NEW, OLD, TOOLS = "localhost/fastpath:dev", "localhost/fastpath:0.6", "localhost/tools:dev"
 PATIENCE_S = 900
 
 

@@ -103,8 +103,9 @@ class Installed(Case):
         [version] = self.pkg_config("--modversion", "fastpath")
         self.assertIn(f"[libfastpath.so.{version}]", run("readelf", "-d", self.build / "libfirst.so"))
         self.assertNotIn("libfastpath", run("readelf", "-d", self.build / "service"))
-        for released in ROOT.glob("tests/release/*/version.txt"):
-            self.assertNotEqual(version, released.read_text().strip(), "raise the version in CMakeLists.txt: it is the soname")
+        released = [file.read_text().strip() for file in ROOT.glob("tests/release/*/version.txt")]
+        self.assertTrue(released)
+        self.assertNotIn(version, released, "raise the version in CMakeLists.txt: it is the soname")
 
     def test_pkg_config(self):
         for name in ("fastpath", "fastpath-static", "fastpath-repository"):

@@ -2,16 +2,20 @@
 
 import contextlib
 import importlib
+import json
 import os
 import re
 import string
 import subprocess
 import sys
 
-from node import ROOT, TIMEOUT_S, ask, eventually, free_ports
+from node import ROOT, TIMEOUT_S, ask, eventually, folder, free_ports
+from recorded import json_lines
 
 sys.path.append(str(ROOT / "tests/client/hybrid"))
 harness = importlib.import_module("pair")
+
+SLOT = "shop"  # As in each pair.toml. It is also the key of the pair's item.
 
 
 @contextlib.contextmanager
@@ -23,6 +27,66 @@ def start_postgres(release, below):
         yield postgres
     finally:
         postgres.stop()
+
+
+def dump_postgres(postgres, file):
+    """Dumps the rows, and all objects that the pair has made."""
+    def run(program, *arguments):
+        return subprocess.run([harness.PG_BIN / program, *arguments], stdout=subprocess.PIPE, text=True, check=True).stdout
+
+    with folder() as below:
+        run("pg_dump", "-h", "127.0.0.1", "-p", str(postgres.port), "-U", "pair", "-Fc", "-f", below / "dump", "postgres")
+        of_schema = re.compile(r" (TABLE|TYPE|CONSTRAINT|TABLE ATTACH|INDEX ATTACH) public ")
+        wanted = [line for line in run("pg_restore", "-l", below / "dump").splitlines()
+                  if "PUBLICATION" in line or not of_schema.search(line)]
+        (below / "list").write_text("\n".join(wanted), encoding="utf-8")
+        sql = run("pg_restore", "--no-owner", "-L", below / "list", "-f", "-", below / "dump")
+    sql = re.sub(r"^(--.*|\\(un)?restrict .*|)\n", "", sql, flags=re.M)
+    file.write_text(f"-- The rows and the pair's objects, from pg_dump. Run it after schema.sql.\n{sql}", encoding="utf-8")
+
+
+def state_of(node):
+    """The items of the table fastpath_pair, by key."""
+    return {item["key"]["S"]: item for item in json_lines("\n".join(node.items("fastpath_pair")))}
+
+
+def adopt_facts(node, postgres):
+    """Puts the ids of the new server's publication into each mapping's facts about the catalogue.
+
+    Another version of PostgreSQL also numbers the transactions of schema.sql differently. The facts are then removed.
+    """
+    published = dict(line.split("=") for line in postgres.run(
+        "SELECT format('published %s=%s:%s %s', prrelid, p.oid, p.xmin, r.oid) FROM pg_publication p, pg_publication_rel r").splitlines())
+    versions = set(postgres.run("SELECT format('version %s %s=%s', attrelid, attnum, xmin) FROM pg_attribute").splitlines())
+    for key, item in state_of(node).items():
+        if "facts" not in item:
+            continue
+        recorded = (fact["S"].split("=", 1) for fact in item["facts"]["L"])
+        facts = [f"{name}={published.get(name, value)}" for name, value in recorded]
+        change = ("--set", f"facts={json.dumps(facts)}") if versions & set(facts) else ("--remove", "facts")
+        node.fastpath("item", "update", "fastpath_pair", "--key", json.dumps(key), *change)
+
+
+def adopt(node, postgres, unstreamed=""):
+    """Makes the new server stand for the recorded one, whose files are too large to keep.
+
+    Only the server's id, the position of its slot and the ids of its catalogue change in the state. The server's log
+    and transaction ids are moved past the recorded ones. The SQL `unstreamed` runs after that, but the slot does not show it.
+    """
+    state = state_of(node)
+    confirmed = state[SLOT]["confirmed"]["S"]
+    while postgres.run(f"SELECT pg_switch_wal() > '{confirmed}'") != "t":
+        postgres.run("SELECT pg_logical_emit_message(true, '', '')")
+    for known in state[SLOT].get("known_before", {"M": {}})["M"].values():
+        postgres.run(f"DO $$ BEGIN WHILE pg_current_xact_id() < '{known['N']}' LOOP COMMIT; END LOOP; END $$")
+    postgres.run(unstreamed)
+    position = postgres.run(f"SELECT lsn FROM pg_create_logical_replication_slot('{SLOT}', 'pgoutput')")
+    system = postgres.run("SELECT system_identifier FROM pg_control_system()")
+    node.fastpath("item", "update", "fastpath_pair", "--key", json.dumps(SLOT), "--if-exists",
+                  "--set", f'system="{system}"', "--set", f'confirmed="{position}"')
+    adopt_facts(node, postgres)
+    if definition := state.get(f"{SLOT}/definition"):
+        node.fastpath("--typed", "item", "put", "fastpath_pair", json.dumps(definition).replace(state[SLOT]["system"]["S"], system))
 
 
 class Daemon:
@@ -50,12 +114,15 @@ class Daemon:
                 text = text.replace(f'name = "{name}"\n', f'name = "{name}"\n{added}', 1)
         self.config.write_text(text, encoding="utf-8")
 
-    def __enter__(self):
+    def start(self):
         self.take_upgrade_step()
         with open(self.log, "ab") as log:
             self.process = subprocess.Popen(["setpriv", "--pdeathsig=KILL", self.program, "run", "--config", self.config],
                                             env=self.environment, stdout=log, stderr=log, stdin=subprocess.DEVNULL)
         eventually("the daemon follows PostgreSQL", self._follows)
+
+    def __enter__(self):
+        self.start()
         return self
 
     def __exit__(self, failure, *_):

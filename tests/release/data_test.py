@@ -9,6 +9,7 @@ Each release has two archives of one node's folder: stopped.tar.xz after a clean
 kill -9. A node of today starts on each and finds exactly the recorded state, takes writes, and finds all of it again
 after another kill. Then it gets two more nodes, which copy what it has, and leaves.
 Indexes of the old layout first migrate by themselves. After the clean stop every group splits twice, and the answers are still the same.
+The stopped folder must also have the digests that its release has computed.
 
 A new cluster restores backup.tar.xz, and finds the same state, without stream records and access keys.
 
@@ -28,7 +29,8 @@ import effort  # noqa: E402
 from frames import Connection  # noqa: E402
 from node import Node, folder  # noqa: E402
 from old_layout_cluster import await_migration  # noqa: E402
-from recorded import check_answer, clock_at, contains, json_lines, master_key_flags, releases, split_groups, unpack  # noqa: E402
+from recorded import check_answer, clock_at, contains, json_lines, master_key_flags, releases, split_groups  # noqa: E402
+from recorded import stored_digests, unpack  # noqa: E402
 from scenes import SCENES, check_scene  # noqa: E402
 
 
@@ -82,8 +84,17 @@ class Expected:
                 node.fastpath("--typed", "item", "put", table, items[0], "--if-exists")
 
 
+def check_digests(programs, release, data):
+    """Nodes of two releases compare their digests during an upgrade."""
+    if (release / "digests.jsonl").exists():
+        found = json_lines(stored_digests(programs, data))
+        assert contains(found, json_lines((release / "digests.jsonl").read_text(encoding="utf-8"))), found
+
+
 def check(programs, release, archive, below):
     unpack(release / archive, below)
+    if archive.startswith("stopped"):
+        check_digests(programs, release, below / "node1")
     expected = Expected(release)
     node = Node(programs, below / "node1", **expected.variables)
     await_migration(node)

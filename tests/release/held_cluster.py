@@ -1,4 +1,4 @@
-"""Three killed nodes with unequal log tails (three_nodes.py), which are held at command version 19.
+"""Three killed nodes with unequal log tails (three_nodes.py), which are held at an older command version: 19 by 0.5, and 28 by 0.6.
 
 Without their files HOLD_VERSION, today's nodes must give the recorded answers and end with equal digests, also if one node starts
 late. versions_test.py starts them with those files.
@@ -11,7 +11,7 @@ from crashed import versions_of
 from node import eventually
 from unsigned import Json
 
-HELD = 19
+HELD = 28
 
 
 def record(programs: pathlib.Path, data: pathlib.Path) -> Json:

@@ -5,7 +5,7 @@ usage: pair_test.py BIN
 
 After an upgrade, on the data of killed.tar.xz, the daemon must go on where it was, without copying a row. That also holds
 if all groups split before it starts. After a restore of backup.tar.xz beside another server, it must copy all rows in a new
-generation. pair.json says what else must hold, and barriers.txt how the release's clients ask for fresh reads.
+generation. pair.json says what else must hold, and barriers.txt how the last release's clients ask for fresh reads.
 """
 
 import json
@@ -15,61 +15,16 @@ import sys
 from typing import Any
 
 sys.path.insert(1, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from daemon import Daemon, start_postgres  # noqa: E402
+from daemon import SLOT, Daemon, adopt, start_postgres, state_of  # noqa: E402
 from frames import Connection  # noqa: E402
 from node import TIMEOUT_S, Node, ask, eventually, folder  # noqa: E402
 from old_layout_cluster import await_migration  # noqa: E402
-from recorded import LAST, check_answer, check_metric, json_lines, lines_of, master_key_flags, releases, split_groups, unpack  # noqa: E402
-
-SLOT = "shop"  # As in each pair.toml. It is also the key of the pair's item.
-
-
-def state_of(node):
-    """The items of the table fastpath_pair, by key."""
-    return {item["key"]["S"]: item for item in json_lines("\n".join(node.items("fastpath_pair")))}
+from recorded import LAST, check_answer, check_metric, lines_of, master_key_flags, releases, split_groups, unpack  # noqa: E402
 
 
 def copies_of(state):
     """The generation of the pair, and the id of each mapping's latest copy."""
     return state[SLOT]["generation"], {key: item.get("run") for key, item in state.items() if "/mapping/" in key}
-
-
-def adopt_facts(node, postgres):
-    """Puts the ids of the new server's publication into each mapping's facts about the catalogue.
-
-    Another version of PostgreSQL also numbers the transactions of schema.sql differently. The facts are then removed.
-    """
-    published = dict(line.split("=") for line in postgres.run(
-        "SELECT format('published %s=%s:%s %s', prrelid, p.oid, p.xmin, r.oid) FROM pg_publication p, pg_publication_rel r").splitlines())
-    versions = set(postgres.run("SELECT format('version %s %s=%s', attrelid, attnum, xmin) FROM pg_attribute").splitlines())
-    for key, item in state_of(node).items():
-        if "facts" not in item:
-            continue
-        recorded = (fact["S"].split("=", 1) for fact in item["facts"]["L"])
-        facts = [f"{name}={published.get(name, value)}" for name, value in recorded]
-        change = ("--set", f"facts={json.dumps(facts)}") if versions & set(facts) else ("--remove", "facts")
-        node.fastpath("item", "update", "fastpath_pair", "--key", json.dumps(key), *change)
-
-
-def adopt(node, postgres):
-    """Makes the new server stand for the recorded one, whose files are too large to keep.
-
-    Only the server's id, the position of its slot and the ids of its catalogue change in the state. The server's log
-    and transaction ids are moved past the recorded ones.
-    """
-    state = state_of(node)
-    confirmed = state[SLOT]["confirmed"]["S"]
-    while postgres.run(f"SELECT pg_switch_wal() > '{confirmed}'") != "t":
-        postgres.run("SELECT pg_logical_emit_message(true, '', '')")
-    for known in state[SLOT].get("known_before", {"M": {}})["M"].values():
-        postgres.run(f"DO $$ BEGIN WHILE pg_current_xact_id() < '{known['N']}' LOOP COMMIT; END LOOP; END $$")
-    position = postgres.run(f"SELECT lsn FROM pg_create_logical_replication_slot('{SLOT}', 'pgoutput')")
-    system = postgres.run("SELECT system_identifier FROM pg_control_system()")
-    node.fastpath("item", "update", "fastpath_pair", "--key", json.dumps(SLOT), "--if-exists",
-                  "--set", f'system="{system}"', "--set", f'confirmed="{position}"')
-    adopt_facts(node, postgres)
-    if definition := state.get(f"{SLOT}/definition"):
-        node.fastpath("--typed", "item", "put", "fastpath_pair", json.dumps(definition).replace(state[SLOT]["system"]["S"], system))
 
 
 def check_both_stores(node, postgres, daemon, expected):
@@ -132,7 +87,6 @@ def check_upgrade(programs, release, expected, postgres, below, split=False):
         check_both_stores(node, postgres, daemon, expected)
         if release == LAST:
             check_names(daemon)
-        if (release / "barriers.txt").exists():
             connection = Connection(node)
             for frames in ("sign_in.txt", "barriers.txt"):
                 connection.check_file(release / frames)

@@ -13,16 +13,15 @@ import runpy
 import shutil
 import signal
 import struct
-import subprocess
 import sys
 import textwrap
 import time
 
 sys.path.insert(1, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from daemon import Daemon, harness, start_postgres  # noqa: E402
+from daemon import Daemon, dump_postgres, start_postgres  # noqa: E402
 from frames import Connection, protoc  # noqa: E402
 from node import ROOT, Node, folder  # noqa: E402
-from recorded import json_lines, pack  # noqa: E402
+from recorded import json_lines, pack, stored_digests  # noqa: E402
 from scenes import SCENES, record_scene  # noqa: E402
 from sites import start_sites  # noqa: E402
 
@@ -74,7 +73,7 @@ def record_answers(release, node, fill, keys):
     with open(release / "answers.jsonl", "w", encoding="utf-8") as out:
         for answer in fill["ANSWERS"]:
             command = ["--json", *answer["run"].split()]
-            done = node.run(*command, FASTPATH_KEY=keys[answer.get("key", "admin")])
+            done = node.run(*command, FASTPATH_KEY=keys[answer.get("key", "admin")] or None)
             printed = {"prints": lasting(json_lines(done.stdout))} if done.returncode == 0 and "prints" not in answer else {}
             print(json.dumps({**answer, "run": command, "exit": done.returncode, **printed}), file=out)
 
@@ -89,22 +88,6 @@ def record_frames(release, node, fill, keys, history):
         entries = [record_frame(connection, title, f"id: {number} deadline_ms: 60000 {request}")
                    for number, (title, request) in enumerate(requests, 1)]
         (release / file).write_text(f"# {about}. frames.py has the format.\n{''.join(entries)}", encoding="utf-8")
-
-
-def record_postgres(release, postgres, below):
-    """Dumps the rows, and all objects that the pair has made."""
-    def run(program, *arguments):
-        return subprocess.run([harness.PG_BIN / program, *arguments], stdout=subprocess.PIPE, text=True, check=True).stdout
-
-    run("pg_dump", "-h", "127.0.0.1", "-p", str(postgres.port), "-U", "pair", "-Fc", "-f", below / "dump", "postgres")
-    of_schema = re.compile(r" (TABLE|TYPE|CONSTRAINT|TABLE ATTACH|INDEX ATTACH) public ")
-    wanted = [line for line in run("pg_restore", "-l", below / "dump").splitlines()
-              if "PUBLICATION" in line or not of_schema.search(line)]
-    (below / "list").write_text("\n".join(wanted), encoding="utf-8")
-    sql = run("pg_restore", "--no-owner", "-L", below / "list", "-f", "-", below / "dump")
-    sql = re.sub(r"^(--.*|\\(un)?restrict .*|)\n", "", sql, flags=re.M)
-    (release / "postgres.sql").write_text(f"-- The rows and the pair's objects, from pg_dump. Run it after schema.sql.\n{sql}",
-                                          encoding="utf-8")
 
 
 def record_sites(programs, release, fill, master_keys):
@@ -147,13 +130,14 @@ def main():
         node.fastpath("backup", "create", below / "backups", "--master-keys", master_keys)
         record_answers(release, node, fill, keys)
         record_frames(release, node, fill, keys, history)
-        record_postgres(release, postgres, below)
+        dump_postgres(postgres, release / "postgres.sql")
         pack(release / "backup.tar.xz", below / "backups", master_keys)
         node.end(signal.SIGKILL)
         pack(release / "killed.tar.xz", node.data)
         node.start()
         node.end()
         pack(release / "stopped.tar.xz", node.data)
+        (release / "digests.jsonl").write_text(stored_digests(programs, node.data), encoding="utf-8")
         record_sites(programs, release, fill, master_keys)
     recording = {"note": "These keys are only for this recorded data.", "keys": keys, "split": fill["SPLIT"],
                  "ended_s": int(time.time()) + 1}

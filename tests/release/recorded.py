@@ -3,6 +3,7 @@
 import json
 import pathlib
 import re
+import subprocess
 import tarfile
 import time
 
@@ -73,6 +74,11 @@ def split_groups(release):
 def master_key_flags(below):
     """The flags for a backup.tar.xz that was unpacked here. An encrypted one comes with its keys."""
     return ["--master-keys", below / "master.keys"] if (below / "master.keys").exists() else []
+
+
+def stored_digests(programs: pathlib.Path, data: pathlib.Path) -> str:
+    """The digests of a stopped node's groups, as lines of JSON."""
+    return subprocess.check_output([programs / "fastpathd", "debug", "digest", "--json", "--data", data], text=True)
 
 
 def clock_at(second: int, shifted_clock: str) -> dict[str, str]:

@@ -12,7 +12,9 @@ import attempts
 import automatic_groups
 import crashed
 import dev_folder
+import drafts
 import held_cluster
+import killed_cluster
 import mirrors
 import old_layout_cluster
 import settings
@@ -24,7 +26,7 @@ from node import folder
 from recorded import clock_at, pack, unpack
 
 SCENES = {scene.__name__: scene for scene in (transactions, mirrors, trigger, dev_folder, crashed, attempts, settings,
-                                              automatic_groups, sql_copy, undo, held_cluster, old_layout_cluster)}
+                                              automatic_groups, sql_copy, undo, held_cluster, old_layout_cluster, killed_cluster, drafts)}
 
 
 def one_entry_a_line(value: object) -> str:

@@ -56,7 +56,7 @@ def start_together(nodes: list[Member]) -> None:
 
 
 def write_sales(node: Node, stage: str, first: int) -> None:
-    """Puts, an update, a deletion and a transaction. All of them change the indexes."""
+    """Puts, a batch, an update, a deletion and a transaction. All of them change the indexes."""
     def item(who: str, number: int) -> Json:
         return {"who": {"S": who}, "id": {"N": str(first + number)}, "stage": {"S": "open"}, "cost": {"N": str(first + 2 * number)},
                 "note": {"S": stage}}
@@ -64,6 +64,8 @@ def write_sales(node: Node, stage: str, first: int) -> None:
     people = ("ann", "bob", "c", "dan")
     for number, who in enumerate(people * 2):
         call(node.ports["gateway"], "PutItem", TableName="sales", Item=item(who, number))
+    call(node.ports["gateway"], "BatchWriteItem",
+         RequestItems={"sales": [{"PutRequest": {"Item": item(who, 20 + number)}} for number, who in enumerate(people)]})
     node.fastpath("item", "update", "sales", "--key", f'["ann",{first}]', "--set", 'stage="done"')
     node.fastpath("item", "delete", "sales", "--key", f'["bob",{first + 1}]')
     call(node.ports["gateway"], "TransactWriteItems",

@@ -15,12 +15,10 @@ import effort  # noqa: E402
 import three_nodes  # noqa: E402
 from crashed import versions_of  # noqa: E402
 from node import TIMEOUT_S, eventually, folder  # noqa: E402
-from recorded import clock_at, unpack  # noqa: E402
-from unsigned import numbers_of, put_numbers  # noqa: E402
+from recorded import HERE, clock_at, unpack  # noqa: E402
 
 PROGRAMS, SHIFTED_CLOCK = pathlib.Path(sys.argv[1]), sys.argv[2]
-RECORDED = pathlib.Path(__file__).with_name("2027-01-04")
-LAST_RELEASE = os.environ.get("FASTPATH_LAST_RELEASE")
+HELD_AT_19, HELD_AT_28 = HERE / "2027-01-04", HERE / "2027-01-08"
 LOWEST = 28
 
 
@@ -32,19 +30,19 @@ class OldVersions(unittest.TestCase):
     def setUp(self):
         self.here = self.enterContext(folder())
 
-    def member(self, data, clock=None, programs=PROGRAMS):
-        node = three_nodes.Member(programs, data, dict(clock or {}))
+    def member(self, data, clock=None):
+        node = three_nodes.Member(PROGRAMS, data, dict(clock or {}))
         self.addCleanup(node.kill)
         return node
 
-    def recorded(self, scene="held_cluster"):
-        """The scene's three nodes, which do not run yet, and their answers."""
-        expected = json.loads((RECORDED / f"{scene}.json").read_text(encoding="utf-8"))
+    def recorded(self, release=HELD_AT_19):
+        """The three nodes of the scene held_cluster, which do not run yet, and their answers."""
+        expected = json.loads((release / "held_cluster.json").read_text(encoding="utf-8"))
         below = self.here / str(len(list(self.here.iterdir())))
         below.mkdir()
-        unpack(RECORDED / f"{scene}.tar.xz", below)
+        unpack(release / "held_cluster.tar.xz", below)
         clock = clock_at(expected["ended_s"], SHIFTED_CLOCK)
-        nodes = [self.member(below / scene / f"node{number}", clock) for number in (1, 2, 3)]
+        nodes = [self.member(below / f"held_cluster/node{number}", clock) for number in (1, 2, 3)]
         for node in nodes:
             node.configure(nodes, "--log-level=info")
         return nodes, expected
@@ -85,6 +83,12 @@ class OldVersions(unittest.TestCase):
         nodes[0].start()
         self.assertEqual(versions_of(nodes[0]), {LOWEST})
 
+    def test_a_cluster_that_release_0_6_has_held_stays_at_its_version(self):
+        nodes, expected = self.recorded(HELD_AT_28)
+        three_nodes.start_together(nodes)
+        three_nodes.check_all_agree(nodes, expected)
+        self.assertEqual([versions_of(node) for node in nodes], [{28}] * 3)
+
     def test_a_majority_rises_without_a_late_node_and_through_a_kill(self):
         for late in effort.amount((3,), (1, 2, 3)):
             nodes, expected = self.recorded()
@@ -112,36 +116,6 @@ class OldVersions(unittest.TestCase):
         node.start()
         self.assertGreaterEqual(min(versions_of(node)), LOWEST)
         self.assertEqual([[table, item] for table in ("later", "sales") for item in node.items(table)], expected["items"])
-
-    @effort.only_long
-    def test_beside_the_last_release_with_its_old_hold(self):
-        if not LAST_RELEASE:
-            self.skipTest("FASTPATH_LAST_RELEASE is not set")
-        nodes, expected = self.recorded()
-        *held, upgraded = nodes
-        for node in held:
-            node.program = pathlib.Path(LAST_RELEASE) / "fastpathd"
-        three_nodes.start_together(held)
-        (upgraded.data / "HOLD_VERSION").unlink()
-        upgraded.start(wait=False)
-        eventually("it says why", lambda: "lacks command version 28" in upgraded.log())
-        put_numbers(held[0].ports["gateway"], three_nodes.UNSURE, {"today": 1})
-        self.assertNotEqual(upgraded.ask("/health")[0], 200)
-        self.assertEqual([versions_of(node) for node in nodes], [{expected["version"]}] * 3)
-
-        joining = self.member(self.here / "joining", upgraded.variables)
-        joining.configure(held)
-        joining.start(wait=False)
-        self.assertEqual(joining.process.wait(TIMEOUT_S), 1)
-        self.assertIn("the cluster is held at command version 19", joining.log())
-        self.assertFalse((joining.data / "HOLD_VERSION").exists())
-
-        for node in held:
-            node.end()
-            (node.data / "HOLD_VERSION").unlink()
-        three_nodes.start_together(held)
-        eventually("it catches up", upgraded._serves)
-        self.assertIn("today", numbers_of(upgraded.ports["gateway"], three_nodes.UNSURE))
 
 
 if __name__ == "__main__":

@@ -75,9 +75,9 @@ unpack_runtime() (
   mv "$1.new" "$1"
 )
 
-# offer_last_release: builds the programs of 0.5, and exports their folder as FASTPATH_LAST_RELEASE, unless that is set.
+# offer_last_release: builds the programs of 0.6, and exports their folder as FASTPATH_LAST_RELEASE, unless that is set.
 offer_last_release() {
-  local commit=d413bc6c
+  local commit=dde2ca12
   local tree=$root/.build/released-$commit
   [[ -z ${FASTPATH_LAST_RELEASE:-} ]] || return 0
   if [[ ! -d $tree ]]; then
@@ -93,7 +93,7 @@ offer_last_release() {
 
 # build_released: builds the last release's programs, if a chosen suite runs them.
 build_released() {
-  [[ ! ${suites[*]} =~ mixed_[12]_|release_(layout|versions)|everything|fault_operations|fault_held_version|bench_year|node_pods|hybrid_defaults|cluster_erase ]] || offer_last_release
+  [[ ! ${suites[*]} =~ mixed_[12]_|everything|fault_operations|fault_held_version|bench_year|node_pods|cluster_erase ]] || offer_last_release
   [[ -z ${FASTPATH_LAST_RELEASE:-} ]] ||
     export FASTPATH_OLD_SERVER=${FASTPATH_OLD_SERVER:-$FASTPATH_LAST_RELEASE/fastpathd}
 }

@@ -83,7 +83,7 @@ kubernetes() {
   install_packages build chroot kubernetes test-git test-yaml
   with_tests=AUTO build release fastpathd fastpath fastpath-pair
   offer_last_release
-  "$root/tests/kubernetes/make-images" "$below/images" dev="$bin" 0.5="${FASTPATH_LAST_RELEASE:?}"
+  "$root/tests/kubernetes/make-images" "$below/images" dev="$bin" 0.6="${FASTPATH_LAST_RELEASE:?}"
   [[ $1 != images ]] || return 0
   install_from_conda_for helm kubernetes
   [[ -e $root/.build/helm/installed && -e $root/.build/kubernetes/installed ]] ||

@@ -1,12 +1,7 @@
-"""A mapping that names only its table and key is safe, and a default never switches a running one.
-
-With FASTPATH_LAST_RELEASE, the earlier pairs run that release's program. Otherwise today's program writes their records.
-"""
+"""A mapping that names only its table and key is safe, and a default never switches a running one."""
 
 import concurrent.futures
 import json
-import os
-import pathlib
 import re
 import subprocess
 
@@ -17,7 +12,6 @@ import fresh_reads
 import pair
 import seeded
 
-RELEASE = os.environ.get("FASTPATH_LAST_RELEASE")
 DRAFTS = 'write_behind = { views = "views" }\nwrite_every_ms = 20\n'
 KEY = 'key = { id = "{id}" }'
 
@@ -332,17 +326,13 @@ class NewMappings(Case):
 
 class RunningMappings(Case):
     def run_earlier(self, name, rules, on="", secret=True):
-        """Runs a mapping that had none of the defaults but those of `on`, and stops it."""
+        """Runs a mapping that had none of the defaults but those of `on`, and leaves its record as 0.5 did."""
         self.make(name, rules + on)
         self.sql(f"ALTER TABLE @ ADD {'password_hash' if secret else 'password_tries'} {'text' if secret else 'int'} DEFAULT 7")
         text = self.daemon.config.read_text(encoding="utf-8")
-        if RELEASE:
-            self.daemon.programs = pathlib.Path(RELEASE)
-        else:
-            self.add(pair.turned_off(on, *seeded.DEFAULTS, "leave_secrets"))
+        self.add(pair.turned_off(on, *seeded.DEFAULTS, "leave_secrets"))
         self.start()
         self.assertEqual(self.daemon.end(), 0)
-        self.daemon.programs = pair.BIN
         self.daemon.config.write_text(text, encoding="utf-8")
         key = json.dumps(f"{name}/mapping/{name}")
         facts = [each for each in self.record()["facts"] if not each.startswith("off=")]
@@ -362,8 +352,6 @@ class RunningMappings(Case):
         self.assertIn("protect = false", self.daemon.run("status").stdout)
         self.assertEqual((self.stored(), self.described(), self.record()), before)
         self.add(*lines_in(refusal))
-        if RELEASE:
-            pair.Daemon(self.daemon.config, self.daemon.log, pathlib.Path(RELEASE)).do("check")
         self.daemon.do("check")
         self.start()
         self.assertEqual((self.stored(), self.record()["run"]), (before[0], before[2]["run"]))

@@ -1,7 +1,6 @@
 """DescribeTable: API Reference "DescribeTable", "TableDescription"."""
 
 import json
-import os
 import unittest
 
 from harness import BAD_TABLE_NAME, GatewayTest, NODES, cases, client, cluster, table, unique
@@ -59,7 +58,6 @@ class DescribeTable(GatewayTest):
         described = self.db.describe_table(TableName=name)["Table"]
         self.assertEqual((described["ItemCount"], described["TableSizeBytes"]), (5, 5 * (1 + 1 + 1 + 100)))
 
-    @unittest.skipIf("FASTPATH_UPGRADED" in os.environ, "a former leader of 0.5 answers, and may lack the last writes")
     def test_the_size_is_exact_after_a_leader_has_moved(self):
         """Another node's gateway still asks the former leader, which learns of a commit later."""
         name = table()

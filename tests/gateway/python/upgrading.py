@@ -16,7 +16,6 @@ from unittest import mock
 import harness
 from harness import GatewayTest, call, cluster, effort, support, wait_for
 from indexes import definition, units
-from member_ledger import raw
 from older_ports import Port, Release
 
 PROXY_OFFSET = 6  # From a node's port to its proxy's.
@@ -80,19 +79,6 @@ class ShortenedScans(GatewayTest):
             self.enterContext(mock.patch.object(port, "change", bytes))
         self.shortened_page(ConsistentRead=True)
         self.assertEqual([path for path in list(cluster().release.hidden) if path.startswith("Call.forward_scan")], [])
-
-
-class StreamTimes(GatewayTest):
-    def test_a_node_that_ignores_the_time_gives_no_wrong_position(self) -> None:
-        name = harness.table(StreamSpecification=dict(StreamEnabled=True, StreamViewType="KEYS_ONLY"))
-        done = cluster().run("stream", "tail", name, "--from-time", "1 minute ago", "--no-follow")
-        self.assertEqual(done.returncode, 1)
-        self.assertIn("Finish the upgrade", done.stderr)
-        stream = dict(StreamArn=self.db.describe_table(TableName=name)["Table"]["LatestStreamArn"])
-        shards = raw("DescribeStream", stream).json["StreamDescription"]["Shards"]
-        asked = dict(stream, ShardIteratorType="AT_TIMESTAMP", Timestamp=1)
-        self.assertTrue(any("Finish the upgrade" in raw("GetShardIterator", dict(asked, ShardId=each["ShardId"])).json.get("message", "")
-                            for each in shards))
 
 
 def chosen_tests(names: list[str], long: bool = effort.LONG) -> unittest.TestSuite:
