@@ -3,7 +3,8 @@
 `letters` is live. It has a pending, a held and an ended draft. `memos` has left the publication for a moment, in which Bob's row took
 the key of Ann's. Its repair has begun, but has copied no row. Its drafts are written, pending, or differ from their columns.
 
-Today's daemon must finish the repair, and copy no letter again. No row or item may get another row's draft, and no pending draft may be lost.
+Today's daemon must finish the repair, and copy no letter again. No row or item may get another row's draft, and no pending
+draft may be lost.
 """
 
 import json

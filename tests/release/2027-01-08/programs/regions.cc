@@ -81,8 +81,8 @@ void UseJournals(Client& client) {
 }
 
 void UseGrace(Client& client) {
-  MUST(client.CreateTable(TableNamed("sessions")));
-  REQUIRE(MUST(client.SetTtlWithGrace("sessions", "expires", 1h)).ttl_grace_s() == 3600);
+  MUST(client.CreateTable(TableNamed("visits")));
+  REQUIRE(MUST(client.SetTtlWithGrace("visits", "expires", 1h)).ttl_grace_s() == 3600);
 }
 
 void UseRights() {
