@@ -75,6 +75,7 @@
 #include "partition/protocol/frame.h"
 #include "storage/disk.h"
 #include "storage/engine.h"
+#include "storage/posix_files.h"
 #include "storage/volume.h"
 
 namespace fastpath::node {
@@ -115,12 +116,11 @@ void CloseToOthers(const std::string& data) {
 
 // Locks the data folder until the process ends, so that no two processes share it.
 absl::Status LockData(const std::string& data) {
-  std::error_code error;
-  // The folder will hold the secrets of access keys.
-  if (std::filesystem::create_directories(data, error)) chmod(data.c_str(), 0700);
-  if (error) {
-    return absl::UnavailableError(absl::StrCat("cannot create ", data, ": ", error.message()));
+  const absl::StatusOr<bool> created = storage::CreateDurableDirectories(data);
+  if (!created.ok()) {
+    return absl::UnavailableError(absl::StrCat("cannot ", created.status().message()));
   }
+  if (*created) chmod(data.c_str(), 0700);  // The folder will hold the secrets of access keys.
   const std::string path = data + "/LOCK";
   const int file = open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644);
   if (file < 0) {
@@ -225,16 +225,20 @@ class Process {
   bool KeepsOlderProgram() const {
     if (!held_version_.ok()) return true;
     return *held_version_ != 0 &&
-           std::max(*held_version_, VersionOfStore(config_.data)) < partition::kOneLayoutVersion;
+           std::max(*held_version_, VersionOfStore(config_.data).value_or(0)) <
+               partition::kOneLayoutVersion;
   }
 
   // Peers refuse a node that claims a lower version than its groups have.
-  void HoldVersion() {
-    if (*held_version_ == 0) return;
+  absl::Status HoldVersion() {
+    if (*held_version_ == 0) return absl::OkStatus();
+    const absl::StatusOr<uint32_t> stored = VersionOfStore(config_.data);
+    if (!stored.ok()) return stored.status();
     config_.node.held_version = *held_version_;
     uint32_t& version = config_.node.command_version;
-    version = std::min(version, std::max(*held_version_, VersionOfStore(config_.data)));
+    version = std::min(version, std::max(*held_version_, *stored));
     spdlog::info("version_held asked={} version={}", *held_version_, version);
+    return absl::OkStatus();
   }
 
   absl::Status Open() {
@@ -242,7 +246,7 @@ class Process {
     CloseToOthers(config_.data);
     crashes_.Open(config_.data, /*counts_unclean_ends=*/trial_ == nullptr);
     config_.node.suspects = SuspectsIn({config_.data});
-    HoldVersion();
+    if (absl::Status status = HoldVersion(); !status.ok()) return status;
     // The handlers of connections to other regions are the client library's, and take no lock.
     if (config_.node.region.peers.empty()) executor_.AllowBorrowing();
     // An idle group's time entries let its archives advance.

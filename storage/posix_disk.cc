@@ -357,26 +357,12 @@ class PosixDisk : public Disk {
   std::shared_ptr<IoThread> io_;
 };
 
-// The directory's own name must survive a crash as well.
-absl::Status CreateDirectory(const std::string& directory) {
-  if (::mkdir(directory.c_str(), 0755) != 0) {
-    if (errno == EEXIST) return absl::OkStatus();
-    return ErrnoStatus("create", directory, errno);
-  }
-  const std::string above = directory + "/..";
-  const int parent = ::open(above.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (parent < 0) return ErrnoStatus("open", above, errno);
-  absl::Status status = ::fsync(parent) == 0 ? absl::OkStatus() : ErrnoStatus("sync", above, errno);
-  ::close(parent);
-  return status;
-}
-
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<Disk>> OpenPosixDisk(const std::string& directory,
                                                     Executor* executor) {
-  absl::Status created = CreateDirectory(directory);
-  if (!created.ok()) return created;
+  const absl::StatusOr<bool> created = CreateDurableDirectory(directory);
+  if (!created.ok()) return created.status();
   const int fd = ::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   if (fd < 0) return ErrnoStatus("open", directory, errno);
   if (::flock(fd, LOCK_EX | LOCK_NB) != 0) {

@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <filesystem>
 
 #include "absl/strings/str_cat.h"
 
@@ -15,6 +16,7 @@ namespace fastpath::storage {
 namespace {
 
 absl::StatusCode CodeOf(int error) {
+  if (std::ranges::count(kDamageErrors, error) > 0) return absl::StatusCode::kDataLoss;
   switch (error) {
     case ENOSPC:
     case EDQUOT:
@@ -25,8 +27,6 @@ absl::StatusCode CodeOf(int error) {
     case EPERM:
     case EROFS:
       return absl::StatusCode::kPermissionDenied;
-    case EIO:
-      return absl::StatusCode::kDataLoss;
     case EMFILE:
     case ENFILE:
       return absl::StatusCode::kUnavailable;
@@ -41,6 +41,28 @@ absl::Status ErrnoStatus(const char* what, const std::string& file, int error) {
   char text[128];
   const char* message = strerror_r(error, text, sizeof(text));
   return absl::Status(CodeOf(error), absl::StrCat(what, " ", file, ": ", message));
+}
+
+// The name is synced also if it exists: an earlier run may have ended before its sync. A parent
+// that the process may not read, or that cannot be synced, was prepared by the operator.
+absl::StatusOr<bool> CreateDurableDirectory(const std::string& directory) {
+  const bool created = ::mkdir(directory.c_str(), 0755) == 0;
+  if (!created && errno != EEXIST) return ErrnoStatus("create", directory, errno);
+  const std::string above = directory + "/..";
+  const int parent = ::open(above.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  const int error = parent >= 0 && ::fsync(parent) == 0 ? 0 : errno;
+  if (parent >= 0) ::close(parent);
+  if (error == 0 || error == EACCES || error == EINVAL || error == EROFS) return created;
+  return ErrnoStatus("sync", above, error);
+}
+
+absl::StatusOr<bool> CreateDurableDirectories(const std::string& directory) {
+  absl::StatusOr<bool> created = CreateDurableDirectory(directory);
+  const std::filesystem::path path(directory);
+  const std::string above = (path.has_filename() ? path : path.parent_path()).parent_path();
+  if (!absl::IsNotFound(created.status()) || above.empty()) return created;
+  created = CreateDurableDirectories(above);
+  return created.ok() ? CreateDurableDirectory(directory) : created;
 }
 
 absl::StatusOr<std::string> ReadUpTo(int fd, uint64_t offset, size_t bytes,

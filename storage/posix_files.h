@@ -1,7 +1,8 @@
-// Reading files of a directory, and errno as a Status: shared by the
+// Making a directory, reading its files, and errno as a Status: shared by the
 // disks over a real filesystem. Blocking; thread-safe.
 #pragma once
 
+#include <cerrno>
 #include <string>
 #include <vector>
 
@@ -10,9 +11,17 @@
 
 namespace fastpath::storage {
 
-// ResourceExhausted: no space; DataLoss: the device failed (EIO). The message
+// The device has failed, or the file system has found a wrong checksum or structure.
+inline constexpr int kDamageErrors[] = {EIO, EBADMSG, EUCLEAN};
+
+// ResourceExhausted: no space; DataLoss: one of kDamageErrors. The message
 // names `what` was tried with `file`.
 absl::Status ErrnoStatus(const char* what, const std::string& file, int error);
+
+// Makes the directory unless it exists, and syncs its name. True: it is new.
+absl::StatusOr<bool> CreateDurableDirectory(const std::string& directory);
+// The same, after its missing parents.
+absl::StatusOr<bool> CreateDurableDirectories(const std::string& directory);
 
 // Exactly `bytes` bytes, fewer only at the end of the file called `name`.
 absl::StatusOr<std::string> ReadUpTo(int fd, uint64_t offset, size_t bytes,

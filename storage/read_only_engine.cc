@@ -8,7 +8,7 @@
 #include "rocksdb/db.h"
 #include "storage/posix_files.h"
 #include "storage/read_only.h"
-#include "storage/rocks_open.h"
+#include "storage/rocks_files.h"
 #include "storage/rocks_scan.h"
 #include "storage/rocks_status.h"
 #include "storage/write_layers.h"
@@ -27,7 +27,8 @@ class RefusingInstaller : public Installer {
 // Every call is answered before it returns, so every view is the whole.
 class ReadOnlyEngine : public Engine {
  public:
-  explicit ReadOnlyEngine(std::unique_ptr<rocksdb::DB> db) : db_(std::move(db)) {}
+  ReadOnlyEngine(std::unique_ptr<rocksdb::Env> env, std::unique_ptr<rocksdb::DB> db)
+      : env_(std::move(env)), db_(std::move(db)), damage_(db_.get()) {}
 
   void MultiGet(std::vector<std::string> keys, GotMany done) override {
     std::vector<std::optional<std::string>> rows;
@@ -46,7 +47,7 @@ class ReadOnlyEngine : public Engine {
     RocksScan scan(std::move(range), options, layers_.Now());
     while (!scan.finished()) {
       scan.Prepare();
-      const rocksdb::Status status = scan.Merge(db_.get(), rocksdb::ReadOptions());
+      const rocksdb::Status status = scan.Merge(db_.get(), rocksdb::ReadOptions(), damage_);
       if (!status.ok()) return done(FromRocks(status));
     }
     done(std::move(scan.result()));
@@ -86,22 +87,26 @@ class ReadOnlyEngine : public Engine {
   }
 
   WriteLayers layers_;
+  std::unique_ptr<rocksdb::Env> env_;
   std::unique_ptr<rocksdb::DB> db_;
+  RocksDamage damage_;
 };
 
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<Engine>> OpenReadOnlyEngine(const std::string& directory) {
   if (::access(directory.c_str(), R_OK | X_OK) != 0) return ErrnoStatus("open", directory, errno);
+  std::unique_ptr<rocksdb::Env> env = RocksEnv(rocksdb::FileSystem::Default());
   rocksdb::Options options;
+  options.env = env.get();
   options.create_if_missing = false;  // RocksDB would make the directory, read-only or not.
   std::unique_ptr<rocksdb::DB> db;
-  const rocksdb::Status opened = OpenRocksDb(options, directory, db, RocksAccess::kReadOnly);
+  const rocksdb::Status opened = OpenDespiteDamage(options, directory, db, RocksAccess::kReadOnly);
   if (!opened.ok()) {
     const absl::Status status = FromRocks(opened);
     return absl::Status(status.code(), absl::StrCat(directory, ": ", status.message()));
   }
-  return std::make_unique<ReadOnlyEngine>(std::move(db));
+  return std::make_unique<ReadOnlyEngine>(std::move(env), std::move(db));
 }
 
 }  // namespace fastpath::storage

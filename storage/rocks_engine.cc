@@ -14,6 +14,7 @@
 #include "rocksdb/table.h"
 #include "storage/cached_reads.h"
 #include "storage/compaction_pace.h"
+#include "storage/descriptor_limit.h"
 #include "storage/empty_ranges.h"
 #include "storage/engine.h"
 #include "storage/install_check.h"
@@ -21,11 +22,15 @@
 #include "storage/keys.h"
 #include "storage/parallel_gets.h"
 #include "storage/partition_filter.h"
+#include "storage/posix_files.h"
+#include "storage/rocks_damage.h"
+#include "storage/rocks_files.h"
+#include "storage/rocks_ingest.h"
 #include "storage/rocks_install.h"
 #include "storage/rocks_log.h"
-#include "storage/rocks_open.h"
 #include "storage/rocks_options.h"
 #include "storage/rocks_reclaim.h"
+#include "storage/rocks_repair.h"
 #include "storage/rocks_scan.h"
 #include "storage/rocks_status.h"
 #include "storage/worker_pool.h"
@@ -46,6 +51,7 @@ constexpr size_t kFrozenGenerations = 2;         // Wait to be written out; then
 constexpr size_t kFrozenWhileFull = 4;           // The same, while the disk has no space.
 constexpr size_t kCachedReadsAtOnce = 64;        // On the executor: a fraction of a millisecond.
 constexpr size_t kCachedScanRows = 128;          // Limits cached scans outside of tables.
+constexpr int kScrubAttempts = 3;                // Each may find another damaged file.
 constexpr uint64_t kQueriesPerCacheDivision = 4096;
 constexpr size_t kRoughRows = 1024;
 constexpr uint64_t kReplacedBytes = 1u << 20;  // Less is not worth rewriting an install's files.
@@ -117,28 +123,37 @@ struct FileCommit {
   std::atomic<bool> claimed = false;
 };
 
+// What RocksDB calls while it is open.
+struct RocksHooks {
+  std::unique_ptr<rocksdb::Env> env;
+  std::shared_ptr<StarvedCompactions> starved = std::make_shared<StarvedCompactions>();
+  std::shared_ptr<DamagedCompactions> damaged = std::make_shared<DamagedCompactions>();
+  std::shared_ptr<CompactionPace> pace;
+};
+
 class RocksEngine : public Engine {
  public:
   RocksEngine(std::string directory, rocksdb::Options options, const RocksOptions& limits,
-              std::unique_ptr<rocksdb::DB> db, std::shared_ptr<const StarvedCompactions> starved,
-              std::shared_ptr<CompactionPace> pace, std::shared_ptr<Token> token,
-              Executor* executor)
-      : directory_(std::move(directory)),
+              std::unique_ptr<rocksdb::DB> db, RocksHooks hooks, Executor* executor)
+      : hooks_(std::move(hooks)),
+        directory_(std::move(directory)),
         options_(std::move(options)),
         generation_bytes_(limits.memtable_bytes),
         cache_bytes_(limits.block_cache_bytes),
         table_install_bytes_(limits.table_install_bytes),
         reads_cached_files_(limits.env == nullptr && limits.max_open_files == 0),
         executor_(executor),
-        starved_(std::move(starved)),
-        pace_(std::move(pace)),
-        token_(std::move(token)),
+        pace_(hooks_.pace.get()),
         layers_(std::make_shared<WriteTable>(limits.memtable_bytes)),
         items_(cache_bytes_ - BlockCacheBytes(cache_bytes_, 0, 0)),
         db_(std::move(db)),
         views_(db_.get(), &layers_),
+        damage_(db_.get()),
+        compaction_pause_(db_.get()),
+        repairer_(db_.get(), hooks_.damaged.get(), &damage_, &compaction_pause_),
         scrubber_("engine-scrub", 1, 1),
-        reclaimer_(db_.get(), starved_.get(), [this] { WriteOutForReclaimer(); }),
+        reclaimer_(db_.get(), hooks_.starved.get(), &compaction_pause_,
+                   [this] { WriteOutForReclaimer(); }),
         key_readers_("engine-read", kReadThreads, kReadQueueLimit),
         scan_readers_("engine-scan", kReadThreads, kReadQueueLimit),
         maintenance_("engine-write", 1, kMaintenanceQueueLimit) {
@@ -166,7 +181,10 @@ class RocksEngine : public Engine {
   void Write(WriteBatch batch, Done done) override;
   void WhenWritable(Task task) override;
   bool full() const override { return no_space_; }
-  EngineUsage usage() const override { return {FileBytes(), starved_->count()}; }
+  EngineUsage usage() const override {
+    return {FileBytes(), hooks_.starved->count(), RocksFiles::Of(db_.get()).failed_reads(),
+            damage_.ranges()};
+  }
   void Reclaim() override {
     pace_->NoteShortSpace(CompactionPace::Clock::now());
     if (std::exchange(rows_deleted_, false)) reclaimer_.Sweep();
@@ -262,6 +280,9 @@ class RocksEngine : public Engine {
   void EndScan(RocksScan& scan, const RocksView& view, Scanned& done);
   void RememberEmpty(KeyRange range, const RocksView& view);
   void CountQuery();
+  std::shared_ptr<InstallFiles> NewInstallFiles(const std::string& directory,
+                                                const std::vector<KeyRange>& ranges);
+  absl::Status RewriteFiles();  // On the scrubber's thread.
   void CheckWritable();
   void CheckSpace();
   void CommitFiles(std::shared_ptr<FileCommit> commit);
@@ -269,6 +290,7 @@ class RocksEngine : public Engine {
   // Removed soon, also while a write-out waits for space.
   void Abandon(std::shared_ptr<InstallFiles> files);
 
+  const RocksHooks hooks_;
   const std::string directory_;
   const rocksdb::Options options_;
   const size_t generation_bytes_;
@@ -276,9 +298,8 @@ class RocksEngine : public Engine {
   const size_t table_install_bytes_;
   const bool reads_cached_files_;  // False if a read may have to open its file.
   Executor* executor_;
-  const std::shared_ptr<const StarvedCompactions> starved_;
-  const std::shared_ptr<CompactionPace> pace_;
-  std::shared_ptr<Token> token_;
+  CompactionPace* const pace_;
+  const std::shared_ptr<Token> token_ = std::make_shared<Token>();
   std::function<void(raft::GroupId, raft::Index)> listener_;
   WriteLayers layers_;
   ItemCache items_;  // For a key that no layer decides, it has RocksDB's value or nothing.
@@ -299,6 +320,7 @@ class RocksEngine : public Engine {
   bool writing_out_ = false;                          // For others of them.
   uint64_t staged_ = 0;                               // Directories of files to be ingested, ever.
   std::vector<std::shared_ptr<FileCommit>> commits_;  // Not yet answered.
+  std::vector<std::weak_ptr<InstallFiles>> installs_;
   AbandonedInstalls abandoned_;
   std::atomic<bool> closing_ = false;
   std::atomic<Urgency> urgency_ = Urgency::kNone;
@@ -306,7 +328,11 @@ class RocksEngine : public Engine {
   absl::Status written_out_;            // That thread's: the first failure of a write-out.
   std::unique_ptr<rocksdb::DB> db_;
   RocksViews views_;
-  WorkerPool scrubber_;  // It ends after the reclaimer, which interrupts all manual compactions.
+  RocksDamage damage_;
+  CompactionPause compaction_pause_;
+  // These two end after the reclaimer, which interrupts all manual compactions.
+  Repairer repairer_;
+  WorkerPool scrubber_;
   Reclaimer reclaimer_;
   WorkerPool key_readers_;
   WorkerPool scan_readers_;
@@ -405,15 +431,10 @@ absl::StatusOr<std::optional<std::string>> RocksEngine::GetNow(const std::string
                                                                bool& missed) {
   rocksdb::PinnableSlice found;
   rocksdb::Status status = db_->Get(options, db_->DefaultColumnFamily(), key, &found);
-  // RocksDB 7.8 also answers OK, without a value, for a key in a file that is not open.
-  if (status.ok() && found.empty() && options.read_tier == rocksdb::kBlockCacheTier &&
-      options_.max_open_files != -1) {
-    missed = true;
-    return absl::UnavailableError("the file may not be open");
-  }
   if (status.ok()) return std::optional<std::string>(std::in_place, found.data(), found.size());
   if (status.IsNotFound()) return std::optional<std::string>();
   missed = status.IsIncomplete() || status.IsBusy();
+  RocksFiles::Of(db_.get()).Count(status);
   return FromRocks(status);
 }
 
@@ -561,11 +582,13 @@ void RocksEngine::Freeze() {
                                     no_space_ = full;
                                     Answer([this] { CheckSpace(); });
                                   },
-                                  [this] { abandoned_.Discard(); }};
+                                  [this] { abandoned_.Discard(); },
+                                  [this] { return repairer_.pausing(); }};
         // None after one that failed: its applied rows would cover the lost generation too, and a
         // restart would not apply that again.
         if (written_out_.ok()) {
           written_out_ = WriteOut(db_.get(), options_, directory, *generation, items_, waits);
+          damage_.Review();
         }
         Answer([this, generation = std::move(generation), status = written_out_] {
           WrittenOut(generation, status);
@@ -662,7 +685,7 @@ void RocksEngine::RunScan(std::shared_ptr<RocksScan> scan, rocksdb::ReadOptions 
   RunOn(
       scan_readers_,
       [this, scan, read, view = std::move(view), done]() mutable {
-        rocksdb::Status status = scan->Merge(db_.get(), read);
+        rocksdb::Status status = scan->Merge(db_.get(), read, damage_);
         // The view is released on the executor, like every call.
         Answer([this, scan = std::move(scan), read, view = std::move(view), done = std::move(done),
                 status = std::move(status)]() mutable {
@@ -721,12 +744,29 @@ void RocksEngine::Flush(Done done) { AfterWriteOut(std::move(done)); }
 void RocksEngine::Scrub(Done done) {
   AfterWriteOut([this, done = std::move(done)](absl::Status written) mutable {
     if (!written.ok()) return done(std::move(written));
-    scrubber_.SubmitAlways([this, done = std::move(done)]() mutable {
-      Answer([status = ScrubFiles(db_.get(), closing_), done = std::move(done)]() mutable {
-        done(std::move(status));
+    std::vector<std::shared_ptr<InstallFiles>> installs;
+    for (const std::weak_ptr<InstallFiles>& install : installs_) {
+      if (auto files = install.lock()) installs.push_back(std::move(files));
+    }
+    maintenance_.SubmitAlways([this, installs, done = std::move(done)]() mutable {
+      scrubber_.SubmitAlways([this, status = RemoveInstallLeftovers(directory_, installs),
+                              done = std::move(done)]() mutable {
+        if (status.ok()) status = RewriteFiles();
+        Answer([status, done = std::move(done)]() mutable { done(std::move(status)); });
       });
     });
   });
+}
+
+// A failure may show damage that was not known, and that an install has covered already.
+absl::Status RocksEngine::RewriteFiles() {
+  for (int attempt = 1;; ++attempt) {
+    absl::Status status = ScrubFiles(db_.get(), closing_);
+    damage_.Review();
+    if (!absl::IsDataLoss(status)) return status;
+    repairer_.SurveySuspects();
+    if (attempt == kScrubAttempts || !damage_.ranges().empty()) return status;
+  }
 }
 
 uint64_t RocksEngine::Bytes(const KeyRange& range, size_t rows) {
@@ -765,7 +805,7 @@ class RocksEngine::RocksInstaller : public Installer {
       held_.insert(held_.end(), std::make_move_iterator(rows.begin()),
                    std::make_move_iterator(rows.end()));
       if (held_bytes_ <= engine_->table_install_bytes_) return AnswerStatus(std::move(done));
-      files_ = std::make_shared<InstallFiles>(directory_, check_.ranges(), engine_->options_);
+      files_ = engine_->NewInstallFiles(directory_, check_.ranges());
       rows = std::exchange(held_, {});
     }
     AddToFiles(std::move(rows), std::move(done));
@@ -825,6 +865,14 @@ class RocksEngine::RocksInstaller : public Installer {
   std::shared_ptr<InstallFiles> files_;  // Null until they are many, and once committed.
 };
 
+std::shared_ptr<InstallFiles> RocksEngine::NewInstallFiles(const std::string& directory,
+                                                           const std::vector<KeyRange>& ranges) {
+  auto files = std::make_shared<InstallFiles>(directory, ranges, options_);
+  std::erase_if(installs_, [](const auto& install) { return install.expired(); });
+  installs_.push_back(files);
+  return files;
+}
+
 void RocksEngine::Abandon(std::shared_ptr<InstallFiles> files) {
   abandoned_.Add(std::move(files));
   maintenance_.SubmitAlways([this] { abandoned_.Discard(); });
@@ -864,7 +912,8 @@ void RocksEngine::Ingest(std::shared_ptr<FileCommit> commit) {
     std::erase_if(commit->ranges, [this](const KeyRange& range) {
       return BytesInFiles(db_.get(), range) < kReplacedBytes;
     });
-    const absl::Status status = commit->files->Ingest(db_.get());
+    const absl::Status status = commit->files->Ingest(db_.get(), damage_.ranges());
+    damage_.Review();
     for (KeyRange& replaced : commit->ranges) reclaimer_.Deleted(std::move(replaced));
     Answer([this, commit = std::move(commit), status] {
       Destroy(layers_.Forget());
@@ -888,7 +937,7 @@ std::unique_ptr<Installer> RocksEngine::NewInstall(std::vector<KeyRange> ranges)
 // leaves no file.
 rocksdb::Status LeaveSequenceZero(rocksdb::DB& db) {
   if (db.GetLatestSequenceNumber() > 0) return rocksdb::Status::OK();
-  const rocksdb::Slice unused("\0", 1);
+  const rocksdb::Slice unused(kUnusedKey, sizeof(kUnusedKey));
   rocksdb::WriteOptions write;
   write.disableWAL = true;
   rocksdb::CompactRangeOptions compact;
@@ -901,13 +950,19 @@ rocksdb::Status LeaveSequenceZero(rocksdb::DB& db) {
 
 absl::StatusOr<std::unique_ptr<Engine>> OpenRocksEngine(const std::string& directory,
                                                         RocksOptions options, Executor* executor) {
-  rocksdb::Options rocks_options = RocksDbOptions(options);
+  const absl::StatusOr<bool> created = CreateDurableDirectories(directory);
+  if (!created.ok()) return created.status();
+  std::shared_ptr<rocksdb::FileSystem> files =
+      options.env != nullptr ? options.env->GetFileSystem()
+                             : WithCachedReads(rocksdb::FileSystem::Default());
+  if (options.max_open_files != 0) files = WithDescriptorLimit(files, options.max_open_files);
+  RocksHooks hooks{.env = RocksEnv(files)};
+  rocksdb::Options rocks_options = RocksDbOptions(options, hooks.env.get());
   rocks_options.info_log = OpenRocksLog(directory);
-  const auto starved = std::make_shared<StarvedCompactions>();
-  rocks_options.listeners.push_back(starved);
-  const auto pace = CompactionPace::AddTo(rocks_options);
+  rocks_options.listeners = {hooks.starved, hooks.damaged};
+  hooks.pace = CompactionPace::AddTo(rocks_options);
   std::unique_ptr<rocksdb::DB> db;
-  rocksdb::Status status = OpenRocksDb(rocks_options, directory, db);
+  rocksdb::Status status = OpenDespiteDamage(rocks_options, directory, db, RocksAccess::kReadWrite);
   if (status.ok()) status = LeaveSequenceZero(*db);
   if (!status.ok()) {
     absl::Status mapped = FromRocks(status);
@@ -916,8 +971,8 @@ absl::StatusOr<std::unique_ptr<Engine>> OpenRocksEngine(const std::string& direc
   // Only the owner of the database's lock may remove them.
   absl::Status cleaned = RemoveInstallLeftovers(directory);
   if (!cleaned.ok()) return cleaned;
-  return std::make_unique<RocksEngine>(directory, rocks_options, options, std::move(db), starved,
-                                       pace, std::make_shared<Token>(), executor);
+  return std::make_unique<RocksEngine>(directory, rocks_options, options, std::move(db),
+                                       std::move(hooks), executor);
 }
 
 }  // namespace fastpath::storage

@@ -1,10 +1,14 @@
 #include "storage/rocks_install.h"
 
+#include <algorithm>
 #include <filesystem>
+#include <set>
 #include <system_error>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "storage/rocks_files.h"
+#include "storage/rocks_ingest.h"
 #include "storage/rocks_options.h"
 #include "storage/rocks_status.h"
 
@@ -35,7 +39,7 @@ void InstallFiles::End(absl::Status why) {
   if (!status_.ok()) return;
   status_ = std::move(why);
   writer_.reset();
-  std::error_code ignored;  // Leftovers are removed at the next open.
+  std::error_code ignored;  // Leftovers are removed by a scrub, or at the next open.
   std::filesystem::remove_all(directory_, ignored);
 }
 
@@ -72,7 +76,7 @@ absl::Status InstallFiles::EndRange() {
 }
 
 // Nothing writes to the ranges any more, and earlier writes are in the database.
-absl::Status InstallFiles::ClearRowless(rocksdb::DB* db) {
+absl::Status InstallFiles::ClearRowless(rocksdb::DB* db, const std::vector<KeyRange>& damaged) {
   for (const size_t range : rowless_) {
     const rocksdb::Slice end(ranges_[range].end);
     rocksdb::ReadOptions options;
@@ -82,7 +86,11 @@ absl::Status InstallFiles::ClearRowless(rocksdb::DB* db) {
     const std::unique_ptr<rocksdb::Iterator> rows(db->NewIterator(options));
     begin_ = ranges_[range].begin;
     rows->Seek(begin_);
-    if (!rows->Valid() && rows->status().ok()) continue;
+    const auto overlaps = [&](const KeyRange& keys) {
+      return keys.begin < ranges_[range].end && begin_ < keys.end;
+    };
+    RocksFiles::Of(db).Count(rows->status());
+    if (!rows->Valid() && rows->status().ok() && std::ranges::none_of(damaged, overlaps)) continue;
     if (absl::Status status = EndFile(ranges_[range].end); !status.ok()) return status;
   }
   return absl::OkStatus();
@@ -115,15 +123,13 @@ absl::Status InstallFiles::Add(const std::vector<KeyValue>& rows) {
   });
 }
 
-absl::Status InstallFiles::Ingest(rocksdb::DB* db) {
+absl::Status InstallFiles::Ingest(rocksdb::DB* db, const std::vector<KeyRange>& damaged) {
   absl::Status status = Step([&] {
     absl::Status finished;
     while (finished.ok() && range_ < ranges_.size()) finished = EndRange();
-    if (finished.ok()) finished = ClearRowless(db);
+    if (finished.ok()) finished = ClearRowless(db, damaged);
     if (!finished.ok() || files_.empty()) return finished;
-    rocksdb::IngestExternalFileOptions options;
-    options.move_files = true;
-    return FromRocks(db->IngestExternalFile(files_, options));
+    return FromRocks(IngestFiles(db, files_));
   });
   End(absl::FailedPreconditionError("install: ingested already"));
   return status;
@@ -147,13 +153,24 @@ std::string InstallDirectory(const std::string& engine_directory) {
   return engine_directory + "/install";
 }
 
-absl::Status RemoveInstallLeftovers(const std::string& engine_directory) {
-  std::error_code error;
-  std::filesystem::remove_all(InstallDirectory(engine_directory), error);
-  if (error) {
-    return absl::InternalError(
-        absl::StrCat(InstallDirectory(engine_directory), ": ", error.message()));
+absl::Status RemoveInstallLeftovers(const std::string& engine_directory,
+                                    const std::vector<std::shared_ptr<InstallFiles>>& installs) {
+  const std::string staging = InstallDirectory(engine_directory);
+  std::set<std::filesystem::path> in_use;
+  for (const auto& install : installs) {
+    if (!install->ended()) in_use.insert(install->directory());
   }
+  std::error_code error;
+  if (in_use.empty()) {
+    std::filesystem::remove_all(staging, error);
+  } else if (std::filesystem::exists(staging, error)) {
+    for (std::filesystem::directory_iterator at(staging, error), end; !error && at != end;) {
+      if (!in_use.contains(at->path())) std::filesystem::remove_all(at->path(), error);
+      if (!error) at.increment(error);
+    }
+  }
+  if (error)
+    return absl::InternalError(absl::StrCat("cannot clear ", staging, ": ", error.message()));
   return absl::OkStatus();
 }
 

@@ -1,8 +1,8 @@
 // The sorted files of one snapshot install: for every range a tombstone over
 // it and the points inside, in as many non-overlapping files as the size asks
 // for. One directory per install, removed with the first failure, by Discard or
-// by the destructor; what a crash leaves is removed by RemoveInstallLeftovers
-// at the next open.
+// by the destructor; what a crash or a failed removal leaves is removed by
+// RemoveInstallLeftovers.
 //
 // One file never spans two ranges: its key interval would then cover other
 // groups' keys, and ingesting it would wait for their flush.
@@ -35,9 +35,12 @@ class InstallFiles {
   // after it.
   absl::Status Add(const std::vector<KeyValue>& rows);
   // Completes the files, and puts them into the database in one step. The last step.
-  absl::Status Ingest(rocksdb::DB* db);
+  // A range that overlaps `damaged` gets its tombstone even if it seems empty.
+  absl::Status Ingest(rocksdb::DB* db, const std::vector<KeyRange>& damaged = {});
   // Later steps do nothing and return Cancelled.
   void Discard() { End(absl::CancelledError("install: discarded")); }
+  bool ended() const { return !status_.ok(); }
+  const std::string& directory() const { return directory_; }
 
  private:
   absl::Status Step(absl::FunctionRef<absl::Status()> step);
@@ -49,7 +52,7 @@ class InstallFiles {
   // Its tombstone covers [begin_, end).
   absl::Status EndFile(const std::string& end);
   absl::Status EndRange();
-  absl::Status ClearRowless(rocksdb::DB* db);
+  absl::Status ClearRowless(rocksdb::DB* db, const std::vector<KeyRange>& damaged);
 
   const std::string directory_;
   const std::vector<KeyRange> ranges_;
@@ -78,6 +81,9 @@ class AbandonedInstalls {
 };
 
 std::string InstallDirectory(const std::string& engine_directory);
-absl::Status RemoveInstallLeftovers(const std::string& engine_directory);
+// Removes all staged files but those that `installs` still need. No write-out may be under way.
+absl::Status RemoveInstallLeftovers(
+    const std::string& engine_directory,
+    const std::vector<std::shared_ptr<InstallFiles>>& installs = {});
 
 }  // namespace fastpath::storage

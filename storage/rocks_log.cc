@@ -62,8 +62,6 @@ class RocksLog : public rocksdb::Logger {
 }  // namespace
 
 std::shared_ptr<rocksdb::Logger> OpenRocksLog(const std::string& directory) {
-  std::error_code ignored;
-  std::filesystem::create_directories(directory, ignored);
   return std::make_shared<RocksLog>(directory + "/LOG");
 }
 

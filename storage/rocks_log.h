@@ -14,7 +14,7 @@
 namespace fastpath::storage {
 
 // Appends warnings and worse to `directory`/LOG. Past 16 MiB that is renamed to LOG.old and a new
-// one begins. The directory is created if missing.
+// one begins.
 std::shared_ptr<rocksdb::Logger> OpenRocksLog(const std::string& directory);
 
 }  // namespace fastpath::storage

@@ -8,7 +8,6 @@
 #include "rocksdb/filter_policy.h"
 #include "rocksdb/sst_file_manager.h"
 #include "rocksdb/table.h"
-#include "storage/cached_reads.h"
 #include "storage/partition_filter.h"
 #include "storage/rocks_reclaim.h"
 
@@ -23,13 +22,6 @@ constexpr uint64_t kSyncBytes = 256u << 10;
 constexpr uint64_t kFilesPerCompaction = 25;
 constexpr size_t kLeastWriteBufferBytes = 64u << 10;
 
-// Outlives every engine, as RocksDB's own does.
-rocksdb::Env* EnvWithCachedReads() {
-  static rocksdb::Env* const env =
-      rocksdb::NewCompositeEnv(WithCachedReads(rocksdb::FileSystem::Default())).release();
-  return env;
-}
-
 }  // namespace
 
 size_t BlockCacheBytes(size_t cache_bytes, uint64_t file_bytes, uint64_t queries) {
@@ -39,16 +31,16 @@ size_t BlockCacheBytes(size_t cache_bytes, uint64_t file_bytes, uint64_t queries
   return std::max(least, std::min<uint64_t>(useful, cache_bytes / 3));
 }
 
-rocksdb::Options RocksDbOptions(const RocksOptions& options) {
+rocksdb::Options RocksDbOptions(const RocksOptions& options, rocksdb::Env* env) {
   rocksdb::Options out;
-  out.env = options.env != nullptr ? options.env : EnvWithCachedReads();
+  out.env = env;
   out.create_if_missing = true;
   // RocksDB keeps a quarter of the jobs, and at least one, for flushes.
   out.max_background_jobs = static_cast<int>(options.compactions) + 1;
   out.max_subcompactions = options.subcompactions;
   // There is nothing to flush: the memtable stays empty.
   out.avoid_flush_during_shutdown = true;
-  out.max_open_files = options.max_open_files == 0 ? -1 : static_cast<int>(options.max_open_files);
+  out.max_open_files = -1;  // See descriptor_limit.h.
   out.bytes_per_sync = 1u << 20;
   out.table_properties_collector_factories.push_back(MarkRangeTombstones());
   out.info_log_level = rocksdb::WARN_LEVEL;

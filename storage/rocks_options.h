@@ -20,7 +20,7 @@ inline constexpr int kMergedGenerations = 8;
 // use.
 size_t BlockCacheBytes(size_t cache_bytes, uint64_t file_bytes, uint64_t queries);
 
-rocksdb::Options RocksDbOptions(const RocksOptions& options);
+rocksdb::Options RocksDbOptions(const RocksOptions& options, rocksdb::Env* env);
 
 // For the file of one generation, which stays in level 0 until the next compaction.
 rocksdb::Options GenerationFileOptions(rocksdb::Options options);

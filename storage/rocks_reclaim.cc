@@ -9,6 +9,8 @@
 #include <utility>
 
 #include "raft/codec.h"
+#include "rocksdb/version.h"
+#include "storage/rocks_files.h"
 #include "storage/rocks_status.h"
 
 namespace fastpath::storage {
@@ -70,59 +72,16 @@ bool TakeBound(std::string_view& in, std::string& bound) {
 
 // Lists the ranges of the tombstones that may still hide rows: those above the last level.
 std::vector<KeyRange> DeletedInFiles(rocksdb::DB* db) {
-  rocksdb::TablePropertiesCollection properties;
-  std::vector<KeyRange> ranges;
-  if (!db->GetPropertiesOfAllTables(&properties).ok()) return ranges;
+  const auto deleted = DeletedRangesByFile(db);
   std::vector<rocksdb::LiveFileMetaData> files;
   db->GetLiveFilesMetaData(&files);
+  std::vector<KeyRange> ranges;
   for (const rocksdb::LiveFileMetaData& file : files) {
-    const auto table = properties.find(file.db_path + file.name);
-    if (file.level == db->NumberLevels() - 1 || table == properties.end()) continue;
-    const auto found = table->second->user_collected_properties.find(kDeletedRangesProperty);
-    if (found == table->second->user_collected_properties.end()) continue;
-    std::string_view listed = found->second;
-    for (KeyRange range; TakeBound(listed, range.begin) && TakeBound(listed, range.end);) {
-      ranges.push_back(range);
-    }
+    const auto found = deleted.find(file.db_path + file.name);
+    if (file.level == db->NumberLevels() - 1 || found == deleted.end()) continue;
+    ranges.insert(ranges.end(), found->second.begin(), found->second.end());
   }
   return ranges;
-}
-
-// Sorts the ranges, and joins those that overlap or have at most `gap_bytes` between them.
-void Join(rocksdb::DB* db, uint64_t gap_bytes, std::vector<KeyRange>& ranges) {
-  std::ranges::sort(ranges, {}, &KeyRange::begin);
-  std::vector<KeyRange> joined;
-  for (KeyRange& range : ranges) {
-    const bool near =
-        !joined.empty() &&
-        (range.begin <= joined.back().end ||
-         (gap_bytes > 0 && BytesInFiles(db, {joined.back().end, range.begin}) <= gap_bytes));
-    if (near) {
-      joined.back().end = std::max(joined.back().end, range.end);
-    } else {
-      joined.push_back(std::move(range));
-    }
-  }
-  ranges = std::move(joined);
-}
-
-// Whether a pinned view from before `sequence` exists. Compactions keep the rows that it can see.
-bool ViewIsOlder(rocksdb::DB* db, rocksdb::SequenceNumber sequence) {
-  uint64_t views = 0;
-  uint64_t oldest = 0;
-  db->GetIntProperty(rocksdb::DB::Properties::kOldestSnapshotSequence, &oldest);
-  db->GetIntProperty(rocksdb::DB::Properties::kNumSnapshots, &views);
-  return views > 0 && oldest < sequence;
-}
-
-rocksdb::CompactRangeOptions ManualCompaction(rocksdb::BottommostLevelCompaction last_level) {
-  rocksdb::CompactRangeOptions options;
-  options.exclusive_manual_compaction = false;
-  options.bottommost_level_compaction = last_level;
-  // Otherwise it first waits until level 0 is small. On a full disk that never happens, and
-  // DisableManualCompaction does not end this wait.
-  options.allow_write_stall = true;
-  return options;
 }
 
 // Lists the table files in the directory that are not part of the database. A compaction is still
@@ -143,12 +102,61 @@ absl::StatusOr<std::set<std::string>> UnlistedFiles(rocksdb::DB* db) {
 
 }  // namespace
 
+std::map<std::string, std::vector<KeyRange>> DeletedRangesByFile(rocksdb::DB* db) {
+  rocksdb::TablePropertiesCollection tables;
+  db->GetPropertiesOfAllTables(&tables).PermitUncheckedError();
+  std::map<std::string, std::vector<KeyRange>> ranges;
+  for (const auto& [path, table] : tables) {
+    const auto found = table->user_collected_properties.find(kDeletedRangesProperty);
+    if (found == table->user_collected_properties.end()) continue;
+    std::string_view listed = found->second;
+    for (KeyRange range; TakeBound(listed, range.begin) && TakeBound(listed, range.end);) {
+      ranges[path].push_back(range);
+    }
+  }
+  return ranges;
+}
+
+void JoinRanges(rocksdb::DB* db, uint64_t gap_bytes, std::vector<KeyRange>& ranges) {
+  std::ranges::sort(ranges, {}, &KeyRange::begin);
+  std::vector<KeyRange> joined;
+  for (KeyRange& range : ranges) {
+    const bool near =
+        !joined.empty() &&
+        (range.begin <= joined.back().end ||
+         (gap_bytes > 0 && BytesInFiles(db, {joined.back().end, range.begin}) <= gap_bytes));
+    if (near) {
+      joined.back().end = std::max(joined.back().end, range.end);
+    } else {
+      joined.push_back(std::move(range));
+    }
+  }
+  ranges = std::move(joined);
+}
+
+rocksdb::SequenceNumber OldestView(rocksdb::DB* db) {
+  const rocksdb::SequenceNumber latest = db->GetLatestSequenceNumber();
+  uint64_t oldest = 0;  // Stays 0 without a view. No view has that number.
+  db->GetIntProperty(rocksdb::DB::Properties::kOldestSnapshotSequence, &oldest);
+  return oldest == 0 ? latest : oldest;
+}
+
+rocksdb::CompactRangeOptions ManualCompaction(rocksdb::BottommostLevelCompaction last_level) {
+  rocksdb::CompactRangeOptions options;
+  options.exclusive_manual_compaction = false;
+  options.bottommost_level_compaction = last_level;
+  // Otherwise it first waits until level 0 is small. On a full disk that never happens, and
+  // DisableManualCompaction does not end this wait.
+  options.allow_write_stall = true;
+  return options;
+}
+
 absl::Status ScrubFiles(rocksdb::DB* db, std::atomic<bool>& closing) {
   const auto pause = [&closing] {
     std::this_thread::sleep_for(kViewPause);
     return !closing;
   };
-  for (const auto sequence = db->GetLatestSequenceNumber(); ViewIsOlder(db, sequence);) {
+  for (const auto sequence = db->GetLatestSequenceNumber(); OldestView(db) < sequence;) {
     if (!pause()) return absl::CancelledError();
   }
   // kForceOptimized would skip the output of a compaction that began while such a view existed.
@@ -159,6 +167,8 @@ absl::Status ScrubFiles(rocksdb::DB* db, std::atomic<bool>& closing) {
   absl::StatusOr<std::set<std::string>> old = UnlistedFiles(db);
   while (old.ok() && !old->empty()) {
     if (!pause()) return absl::CancelledError();
+    const rocksdb::Status removed = RocksFiles::Of(db).RemoveUnusedFiles(db);
+    if (!removed.ok()) return FromRocks(removed);
     const absl::StatusOr<std::set<std::string>> now = UnlistedFiles(db);
     if (!now.ok()) return now.status();
     std::erase_if(*old, [&now](const std::string& name) { return !now->contains(name); });
@@ -183,12 +193,32 @@ void StarvedCompactions::OnBackgroundError(rocksdb::BackgroundErrorReason reason
                                            rocksdb::Status* error) {
   if (!error->IsNoSpace()) return;
   ++count_;
-  if (reason == rocksdb::BackgroundErrorReason::kCompaction) *error = rocksdb::Status::OK();
+  // The next change begins a new manifest. RocksFiles then lets RocksDB remove files again.
+  const bool manifest = reason == rocksdb::BackgroundErrorReason::kManifestWrite &&
+                        ROCKSDB_MAJOR * 100 + ROCKSDB_MINOR < 809;
+  if (reason == rocksdb::BackgroundErrorReason::kCompaction || manifest) {
+    *error = rocksdb::Status::OK();
+  }
 }
 
-Reclaimer::Reclaimer(rocksdb::DB* db, const StarvedCompactions* starved,
+// The option takes effect even if its file finds no space.
+void CompactionPause::Begin() {
+  const std::lock_guard lock(mutex_);
+  if (pauses_++ == 0)
+    db_->SetOptions({{"disable_auto_compactions", "true"}}).PermitUncheckedError();
+}
+
+void CompactionPause::End() {
+  const std::lock_guard lock(mutex_);
+  if (--pauses_ == 0)
+    db_->SetOptions({{"disable_auto_compactions", "false"}}).PermitUncheckedError();
+}
+
+Reclaimer::Reclaimer(rocksdb::DB* db, const StarvedCompactions* starved, CompactionPause* pause,
                      std::function<void()> write_out)
-    : db_(db), starved_(starved), write_out_(std::move(write_out)), thread_([this] { Run(); }) {
+    : db_(db), starved_(starved), pause_(pause), write_out_(std::move(write_out)), thread_([this] {
+        Run();
+      }) {
   pthread_setname_np(thread_.native_handle(), "engine-reclaim");
 }
 
@@ -226,16 +256,14 @@ void Reclaimer::WrittenOut() {
 void Reclaimer::PauseIfStarved() {
   const uint64_t count = starved_->count();
   if (count == std::exchange(starved_seen_, count)) return;
-  // The option takes effect even if its file finds no space.
-  if (!paused_until_)
-    db_->SetOptions({{"disable_auto_compactions", "true"}}).PermitUncheckedError();
+  if (!paused_until_) pause_->Begin();
   paused_until_ = std::chrono::steady_clock::now() + kStarvedPause;
 }
 
 void Reclaimer::ResumeIfDue() {
   if (!paused_until_ || std::chrono::steady_clock::now() < *paused_until_) return;
   paused_until_.reset();
-  db_->SetOptions({{"disable_auto_compactions", "false"}}).PermitUncheckedError();
+  pause_->End();
 }
 
 bool Reclaimer::Sleep(std::chrono::steady_clock::duration time) {
@@ -269,7 +297,7 @@ bool Reclaimer::Gather() {
       slow_.clear();
     }
     lock.unlock();
-    Join(db_, 0, deleted);
+    JoinRanges(db_, 0, deleted);
     for (KeyRange& range : deleted) {
       const uint64_t bytes = BytesInFiles(db_, range);
       due_bytes_ += bytes;
@@ -292,16 +320,17 @@ bool Reclaimer::Round() {
   while (!written_out()) {
     if (!Sleep(kViewPause)) return false;
   }
-  for (const auto sequence = db_->GetLatestSequenceNumber(); ViewIsOlder(db_, sequence);) {
+  for (const auto sequence = db_->GetLatestSequenceNumber(); OldestView(db_) < sequence;) {
     if (!Sleep(kViewPause)) return false;
   }
   // Ranges within one file would each rewrite it.
-  Join(db_, db_->GetOptions().target_file_size_base, due_);
+  JoinRanges(db_, db_->GetOptions().target_file_size_base, due_);
   const auto options = ManualCompaction(rocksdb::BottommostLevelCompaction::kForceOptimized);
   const auto began = std::chrono::steady_clock::now();
   const bool done = std::ranges::all_of(due_, [&](const KeyRange& range) {
     const rocksdb::Slice begin(range.begin), end(range.end);
-    return db_->CompactRange(options, &begin, &end).ok();
+    const rocksdb::Status status = db_->CompactRange(options, &begin, &end);
+    return status.ok() || status.IsCorruption();  // Another round would meet the same damage.
   });
   const auto rested = began + (1 + kRestPerWork) * (std::chrono::steady_clock::now() - began);
   if (sweeps) SweepNow();

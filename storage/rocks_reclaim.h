@@ -14,9 +14,11 @@
 #include <condition_variable>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <string>
 #include <thread>
 #include <vector>
 
@@ -33,12 +35,24 @@ std::shared_ptr<rocksdb::TablePropertiesCollectorFactory> MarkRangeTombstones();
 // Estimates the range's size in RocksDB's files. May read the disk.
 uint64_t BytesInFiles(rocksdb::DB* db, const KeyRange& range);
 
+// The ranges of each file's tombstones, by path. They may reach beyond the file's bounds.
+std::map<std::string, std::vector<KeyRange>> DeletedRangesByFile(rocksdb::DB* db);
+
+// Sorts the ranges, and joins those that overlap or have at most `gap_bytes` between them.
+void JoinRanges(rocksdb::DB* db, uint64_t gap_bytes, std::vector<KeyRange>& ranges);
+
+// The sequence number of the oldest pinned view, or the latest one. Compactions keep its rows.
+rocksdb::SequenceNumber OldestView(rocksdb::DB* db);
+
+rocksdb::CompactRangeOptions ManualCompaction(rocksdb::BottommostLevelCompaction last_level);
+
 // Rewrites all files, and returns when the old ones have left the directory. It first waits for the
 // views that are older than the last write-out. Blocks; Cancelled once `closing` is set.
 absl::Status ScrubFiles(rocksdb::DB* db, std::atomic<bool>& closing);
 
 // Counts the compactions that found no space, and makes RocksDB forget their error. It would
 // otherwise demand twice the size of a compaction's input, also where that input is mostly deleted.
+// Before 8.9, RocksDB also aborts after it has recovered from a manifest without space.
 class StarvedCompactions : public rocksdb::EventListener {
  public:
   void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* error) override;
@@ -48,11 +62,25 @@ class StarvedCompactions : public rocksdb::EventListener {
   std::atomic<uint64_t> count_ = 0;
 };
 
+// RocksDB's own compactions rest while any Begin lacks its End.
+class CompactionPause {
+ public:
+  explicit CompactionPause(rocksdb::DB* db) : db_(db) {}
+  void Begin();
+  void End();
+
+ private:
+  rocksdb::DB* const db_;
+  std::mutex mutex_;
+  int pauses_ = 0;
+};
+
 class Reclaimer {
  public:
   // `write_out` asks the engine to write out its generations, and then to call WrittenOut.
-  // `starved` listens to the database, and outlives the Reclaimer.
-  Reclaimer(rocksdb::DB* db, const StarvedCompactions* starved, std::function<void()> write_out);
+  // `starved` listens to the database. It and `pause` outlive the Reclaimer.
+  Reclaimer(rocksdb::DB* db, const StarvedCompactions* starved, CompactionPause* pause,
+            std::function<void()> write_out);
   ~Reclaimer();  // Interrupts a compaction.
 
   // The range was deleted. Call it when the generations before the deletion are written out.
@@ -78,6 +106,7 @@ class Reclaimer {
 
   rocksdb::DB* const db_;
   const StarvedCompactions* const starved_;
+  CompactionPause* const pause_;
   const std::function<void()> write_out_;
   std::mutex mutex_;  // Guards the next five.
   std::vector<KeyRange> deleted_;

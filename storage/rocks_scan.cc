@@ -22,82 +22,18 @@ constexpr size_t kStepGrowth = 4;
 constexpr size_t kNextsBeforeSeek = 4;
 constexpr size_t kCopiedRowsLimitBytes = 15u << 10;  // The item cache takes no more.
 
-// Deleted rows that one check passes over at most: a tenth of a second.
-constexpr size_t kLookedAt = 100'000;
-
-// If RocksDB 7.8's iterator cannot read the next file of a level, it skips the rest of the level
-// and returns OK. An iterator that ignores deleted ranges reports the error. So such an iterator
-// checks each place where the first one entered a file.
-class WholeIterator : public rocksdb::Iterator {
+class ScanReads final : public CheckedReads {
  public:
-  // `read` has both bounds. If they lie in one partition, the iterator skips files without it.
-  WholeIterator(rocksdb::DB* db, rocksdb::ReadOptions read,
-                std::optional<PartitionDigest> partition)
-      : db_(db), look_(read) {
-    look_.ignore_range_deletions = true;
-    read.table_filter = [this, partition](const rocksdb::TableProperties& table) {
-      // A seek goes on into a next file only from one that ends with a deleted range.
-      crossed_ |= !seeking_ || after_deletes_;
-      after_deletes_ |= table.num_range_deletions > 0;
-      return !partition.has_value() || MayHold(table, *partition);
-    };
-    at_.reset(db->NewIterator(read));
-  }
-
-  bool Valid() const override { return status_.ok() && at_->Valid(); }
-  rocksdb::Slice key() const override { return at_->key(); }
-  rocksdb::Slice value() const override { return at_->value(); }
-  rocksdb::Status status() const override { return status_.ok() ? at_->status() : status_; }
-
-  void Seek(const rocksdb::Slice& target) override {
-    Move(true, false, target, [&] { at_->Seek(target); });
-  }
-  void SeekForPrev(const rocksdb::Slice& target) override {
-    Move(true, true, target, [&] { at_->SeekForPrev(target); });
-  }
-  void SeekToFirst() override {
-    Move(true, false, *look_.iterate_lower_bound, [&] { at_->SeekToFirst(); });
-  }
-  void SeekToLast() override {
-    Move(true, true, *look_.iterate_upper_bound, [&] { at_->SeekToLast(); });
-  }
-  void Next() override {
-    Move(false, false, at_->key(), [&] { at_->Next(); });
-  }
-  void Prev() override {
-    Move(false, true, at_->key(), [&] { at_->Prev(); });
-  }
+  explicit ScanReads(const SkippedBlocks& skipped) : skipped_(skipped) {}
 
  private:
-  template <typename Step>
-  void Move(bool seeking, bool back, const rocksdb::Slice& from, Step step) {
-    from_.assign(from.data(), from.size());
-    seeking_ = seeking;
-    crossed_ = after_deletes_ = false;
-    step();
-    // RocksDB 11 reports the error itself. Its first seek also enters every file of level 0.
-    if (ROCKSDB_MAJOR < 11 && crossed_) Look(back);
-  }
-  void Look(bool back) {
-    const std::unique_ptr<rocksdb::Iterator> look(db_->NewIterator(look_));
-    back ? look->SeekForPrev(from_) : look->Seek(from_);
-    const auto between = [&] {
-      if (!look->Valid() || !at_->Valid()) return look->Valid();
-      const int order = look->key().compare(at_->key());
-      return back ? order > 0 : order < 0;
-    };
-    for (size_t i = 0; i < kLookedAt && between(); ++i) back ? look->Prev() : look->Next();
-    status_ = look->status();
+  bool Supply(const Block& block) override {
+    if (!skipped_.Has(block.file, block.offset)) return false;
+    block.Clear();
+    return true;
   }
 
-  rocksdb::DB* const db_;
-  rocksdb::ReadOptions look_;
-  std::unique_ptr<rocksdb::Iterator> at_;
-  std::string from_;  // Where the last move began.
-  bool seeking_ = false;
-  bool after_deletes_ = false;
-  bool crossed_ = false;
-  rocksdb::Status status_;
+  const SkippedBlocks& skipped_;
 };
 
 std::string_view TakeCopiedText(std::string_view& copied) {
@@ -138,6 +74,7 @@ void RocksScan::Jump(const EmptyRanges& empty, uint64_t moment) {
 
 void RocksScan::Prepare() {
   step_ = ReadLayers(layers_, rest_, reverse_, step_rows_, limit_bytes_);
+  if (step_.range != skipped_for_) skipped_ = {};
 }
 
 KeyRange RocksScan::BeforeFirstRow() const {
@@ -244,13 +181,7 @@ bool RocksScan::MergeCopied(std::string_view copied) {
   return true;
 }
 
-rocksdb::Status RocksScan::Merge(rocksdb::DB* db, rocksdb::ReadOptions read) {
-  const rocksdb::Slice lower(step_.range.begin), upper(step_.range.end);
-  read.iterate_lower_bound = &lower;
-  read.iterate_upper_bound = &upper;
-  const uint64_t& tombstones = rocksdb::get_perf_context()->internal_delete_skipped_count;
-  const uint64_t tombstones_before = tombstones;
-  const auto at = std::make_unique<WholeIterator>(db, read, OnlyPartitionOf(step_.range));
+void RocksScan::MergeRows(rocksdb::Iterator* at) {
   reverse_ ? at->SeekToLast() : at->SeekToFirst();
   auto layer = step_.rows.begin();
   bool room = true;
@@ -273,7 +204,46 @@ rocksdb::Status RocksScan::Merge(rocksdb::DB* db, rocksdb::ReadOptions read) {
     }
     if (skip_to_) Skip(*at, layer);
   }
-  if (!at->status().ok()) return at->status();
+}
+
+rocksdb::Status RocksScan::ReadStep(rocksdb::DB* db, rocksdb::ReadOptions& read) {
+  const rocksdb::Slice lower(step_.range.begin), upper(step_.range.end);
+  read.iterate_lower_bound = &lower;
+  read.iterate_upper_bound = &upper;
+  read.fill_cache = read.fill_cache && skipped_.empty();
+  if (const std::optional<PartitionDigest> partition = OnlyPartitionOf(step_.range)) {
+    read.table_filter = [digest = *partition](const rocksdb::TableProperties& table) {
+      return MayHold(table, digest);
+    };
+  }
+  ScanReads reads(skipped_);
+  const std::unique_ptr<rocksdb::Iterator> at(db->NewIterator(read));
+  MergeRows(at.get());
+  failed_read_ = reads.failure();
+  return failed_read_ ? failed_read_->status : at->status();
+}
+
+rocksdb::Status RocksScan::Merge(rocksdb::DB* db, rocksdb::ReadOptions read, RocksDamage& damage) {
+  const uint64_t& tombstones = rocksdb::get_perf_context()->internal_delete_skipped_count;
+  const uint64_t tombstones_before = tombstones;
+  const size_t rows_before = result_.rows.size(), bytes_before = bytes_;
+  std::string wanted_before = wanted_from_;
+  if (rocksdb::Status status = ReadStep(db, read); !status.ok()) {
+    RocksFiles::Of(db).Count(status);
+    const rocksdb::SequenceNumber view = read.snapshot != nullptr
+                                             ? read.snapshot->GetSequenceNumber()
+                                             : db->GetLatestSequenceNumber();
+    if (!failed_read_ || !damage.LetScanSkip(*failed_read_, step_.range, view, skipped_))
+      return status;
+    result_.rows.resize(rows_before);
+    bytes_ = bytes_before;
+    wanted_from_ = std::move(wanted_before);
+    result_.more = finished_ = false;
+    (reverse_ ? passed_.begin : passed_.end) = reverse_ ? rest_.begin : rest_.end;
+    copied_.reset();
+    skipped_for_ = step_.range;
+    return rocksdb::Status::OK();
+  }
   begun_ = true;
   step_rows_ = std::min(step_rows_ * kStepGrowth, kStepRows);
   stepped_over_ += tombstones - tombstones_before;

@@ -7,6 +7,8 @@
 #include "rocksdb/db.h"
 #include "storage/empty_ranges.h"
 #include "storage/engine.h"
+#include "storage/rocks_damage.h"
+#include "storage/rocks_files.h"
 #include "storage/write_layers.h"
 
 namespace fastpath::storage {
@@ -22,8 +24,10 @@ class RocksScan {
   void Jump(const EmptyRanges& empty, uint64_t moment);
   // Takes from the layers what the next step needs.
   void Prepare();
-  // `read` may use the disk. An error ends the scan.
-  rocksdb::Status Merge(rocksdb::DB* db, rocksdb::ReadOptions read);
+  // `read` may use the disk. The database must have a RocksEnv: RocksDB alone can miss a failed
+  // read. An error ends the scan. If the step does not need the block that it could not read, it is
+  // undone instead, and skips that block after the next Prepare.
+  rocksdb::Status Merge(rocksdb::DB* db, rocksdb::ReadOptions read, RocksDamage& damage);
   // Call it before the first step. Merge then copies RocksDB's rows, for another scan of the range.
   void CopyRows();
   // Once the scan has finished: a part of the range, with all of RocksDB's rows in it. Nullopt: the
@@ -45,6 +49,8 @@ class RocksScan {
   bool Deleted(const rocksdb::Slice& key) const;
   // False once a limit is reached: the row was not taken, and more remain.
   bool Take(std::string key, std::string value);
+  rocksdb::Status ReadStep(rocksdb::DB* db, rocksdb::ReadOptions& read);
+  void MergeRows(rocksdb::Iterator* at);
   // Adds rows of RocksDB to those of the step.
   void AddCopied(std::string_view rows);
   // Copies the iterator's row if that is wanted, and moves to the next.
@@ -66,6 +72,9 @@ class RocksScan {
   LayerRows step_;
   ScanResult result_;
   std::optional<std::string> copied_;  // (varint(size) key varint(size) value)*
+  SkippedBlocks skipped_;
+  KeyRange skipped_for_;  // The range of the step that does not need them.
+  std::optional<FailedRead> failed_read_;
   size_t bytes_ = 0;
   bool begun_ = false;  // A step has run.
   bool finished_ = false;

@@ -6,6 +6,10 @@
 
 namespace fastpath::storage {
 
+// DataLoss: a wrong checksum, or one of kDamageErrors (posix_files.h).
 absl::Status FromRocks(const rocksdb::Status& status);
+
+// Whether FromRocks gives DataLoss.
+bool IsDamage(const rocksdb::Status& status);
 
 }  // namespace fastpath::storage

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "rocksdb/sst_file_writer.h"
+#include "storage/rocks_ingest.h"
 #include "storage/rocks_options.h"
 #include "storage/rocks_status.h"
 #include "storage/unmerged_generations.h"
@@ -72,12 +73,8 @@ rocksdb::Status TryOnce(rocksdb::DB* db, const rocksdb::Options& options,
   if (error) return rocksdb::Status::IOError(directory, error.message());
   const std::string file = directory + "/generation.sst";
   rocksdb::Status status = WriteFile(options, file, generation, items, std::move(pacer));
-  if (status.ok()) {
-    rocksdb::IngestExternalFileOptions ingest;
-    ingest.move_files = true;
-    status = db->IngestExternalFile({file}, ingest);
-  }
-  std::filesystem::remove_all(directory, error);  // Else at the next open.
+  if (status.ok()) status = IngestFiles(db, {file});
+  std::filesystem::remove_all(directory, error);  // Else by a scrub, or at the next open.
   return status;
 }
 
@@ -108,7 +105,7 @@ absl::Status WriteOut(rocksdb::DB* db, rocksdb::Options options, const std::stri
   UnmergedGenerations unmerged;
   while (!waits.closing) {
     waits.make_room();
-    if (idle < kIdleLimit && unmerged.Count(db) >= kLevel0Limit) {
+    if (idle < kIdleLimit && !waits.compactions_fail() && unmerged.Count(db) >= kLevel0Limit) {
       const bool no_space = NoSpaceFor(db, generation);
       tell(no_space);
       idle = no_space || Compacting(db) ? milliseconds(0) : idle + kBehindPause;

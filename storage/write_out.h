@@ -28,6 +28,8 @@ struct WriteOutWaits {
   // Removes abandoned files. Called before each try, since their own removal may
   // be queued behind this.
   std::function<void()> make_room;
+  // True: compactions cannot catch up for now, so waiting for them would only stop the writes.
+  std::function<bool()> compactions_fail = [] { return false; };
 };
 
 // `directory` is made and removed. `items` gets the generation's changes before RocksDB does, so

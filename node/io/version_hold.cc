@@ -30,7 +30,10 @@ absl::StatusOr<uint32_t> ReadHeldVersion(const std::string& data) {
         path + " must contain only a command version, as `fastpathd --version` prints it");
   }
   constexpr uint32_t kLowest = partition::kLowestServedVersion;
-  if (version >= kLowest || VersionOfStore(data) >= kLowest) return version;
+  if (version >= kLowest) return version;
+  const absl::StatusOr<uint32_t> stored = VersionOfStore(data);
+  if (!stored.ok()) return stored.status();
+  if (*stored >= kLowest) return version;
   return absl::FailedPreconditionError(absl::StrCat(
       path, " holds command version ", version, ", but this program needs at least ", kLowest,
       ". To keep the way back, run the earlier program. Otherwise stop all nodes, remove the file "
@@ -51,22 +54,27 @@ absl::Status WriteHeldVersion(const std::string& data, uint32_t version) {
   return written ? absl::OkStatus() : absl::ErrnoToStatus(error, "cannot write " + path);
 }
 
-uint32_t VersionOfStore(const std::string& data) {
+absl::StatusOr<uint32_t> VersionOfStore(const std::string& data) {
   const auto engine = storage::OpenReadOnlyEngine(data + "/engine");
+  if (absl::IsDataLoss(engine.status())) return engine.status();
   if (!engine.ok()) return 0;
+  absl::Status status;
   storage::AppliedRows groups;
   storage::ReadAppliedRows(engine->get(), [&](absl::StatusOr<storage::AppliedRows> rows) {
+    status = rows.status();
     if (rows.ok()) groups = *std::move(rows);
   });
   uint32_t version = 0;
   for (const auto& [group, applied] : groups) {
     partition::Catalog catalog(group);
     (*engine)->Get(storage::GroupKey(group, storage::GroupRow::kDescriptor), [&](const auto& row) {
+      status.Update(row.status());
       if (row.ok() && row->has_value() && catalog.RestoreDescriptor(**row).ok()) {
         version = std::max(version, catalog.version());
       }
     });
   }
+  if (!status.ok()) return status;
   return version;
 }
 

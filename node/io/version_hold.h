@@ -18,7 +18,8 @@ absl::StatusOr<uint32_t> ReadHeldVersion(const std::string& data);
 // The file is durable afterwards. A crash leaves all of it or nothing.
 absl::Status WriteHeldVersion(const std::string& data, uint32_t version);
 
-// The highest command version of the groups in a store that is not open. 0: none can be read.
-uint32_t VersionOfStore(const std::string& data);
+// The highest command version of the groups in a store that is not open. 0: it has none, or
+// cannot be opened for another reason than damage.
+absl::StatusOr<uint32_t> VersionOfStore(const std::string& data);
 
 }  // namespace fastpath::node

@@ -14,6 +14,8 @@ fastpath_test(storage_worker_pool worker_pool_test.cc)
 fastpath_test(storage_snapshot snapshot_test.cc LABELS rocksdb)
 fastpath_test(storage_rocks_engine rocks_engine_test.cc
               LABELS rocksdb)
+fastpath_test(storage_failed_calls failed_calls_test.cc LABELS rocksdb)
+fastpath_test(storage_damage damage_test.cc LABELS rocksdb)
 fastpath_test(storage_reclaim reclaim_test.cc LABELS rocksdb)
 fastpath_test(storage_write_table write_table_test.cc item_cache_test.cc)
 fastpath_test(storage_engine_model engine_model_test.cc LABELS rocksdb)

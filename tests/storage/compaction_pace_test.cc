@@ -5,6 +5,7 @@
 
 #include "rocksdb/db.h"
 #include "storage/pacer.h"
+#include "storage/rocks_files.h"
 #include "storage/rocks_install.h"
 #include "storage/rocks_open.h"
 #include "tests/support/temp_directory.h"
@@ -16,6 +17,7 @@ class CompactionPaceTest : public ::testing::Test {
  protected:
   void SetUp() override {
     rocksdb::Options options;
+    options.env = env_.get();
     options.create_if_missing = true;
     options.disable_auto_compactions = true;
     pace_ = CompactionPace::AddTo(options);
@@ -35,6 +37,7 @@ class CompactionPaceTest : public ::testing::Test {
 
   const CompactionPace::Clock::time_point now_{std::chrono::hours(1)};
   testing::TempDirectory directory_;
+  const std::unique_ptr<rocksdb::Env> env_ = RocksEnv(rocksdb::FileSystem::Default());
   std::shared_ptr<CompactionPace> pace_;
   std::unique_ptr<rocksdb::DB> db_;
 };

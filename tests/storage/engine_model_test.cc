@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <filesystem>
 #include <iterator>
 #include <map>
 #include <memory>
@@ -60,7 +61,11 @@ ScanResult Expected(const Map& rows, const KeyRange& range, const ScanOptions& o
 
 class ModelRun {
  public:
-  explicit ModelRun(uint64_t seed) : random_(seed) { Open(); }
+  // With `many_files` there are more rows, and the levels have many files each.
+  ModelRun(uint64_t seed, bool many_files) : many_files_(many_files), random_(seed) {
+    Open();
+    for (int i = 0; many_files_ && i < 20; ++i) Write(/*changes=*/100);
+  }
 
   void Step() {
     const uint64_t what = random_.Below(1000);
@@ -81,6 +86,8 @@ class ModelRun {
       if (!pins_.empty()) pins_.erase(pins_.begin() + random_.Below(pins_.size()));
     } else if (what < 960) {
       executor_.RunPosted();
+    } else if (what < 964) {
+      Scrub();
     } else if (what < 980) {
       Flush();
     } else if (what < 992) {
@@ -90,7 +97,10 @@ class ModelRun {
     }
   }
   void Finish() {
-    Settle();
+    Scrub();
+    const auto is_table = [](const auto& file) { return file.path().extension() == ".sst"; };
+    const std::filesystem::directory_iterator files(directory_.path() + "/db");
+    EXPECT_TRUE(!many_files_ || std::ranges::count_if(files, is_table) >= 8);
     Reopen();
   }
 
@@ -101,6 +111,7 @@ class ModelRun {
 
   void Open() {
     RocksOptions options{.memtable_bytes = 6u << 10, .block_cache_bytes = 16u << 10};
+    if (many_files_) options.compaction_bytes = 16 * options.memtable_bytes;
     if (random_.OneIn(2)) options.block_cache_bytes = 1u << 20;  // It takes a whole partition.
     if (random_.OneIn(2)) options.table_install_bytes = 0;
     if (random_.OneIn(2)) options.env = rocksdb::Env::Default();  // Ignores the page cache.
@@ -163,7 +174,7 @@ class ModelRun {
   char Letter() { return static_cast<char>('a' + random_.Below(16)); }
   std::string Key() {
     const char letter = Letter();
-    return ModelKey(letter, std::to_string(random_.Below(8)));
+    return ModelKey(letter, std::to_string(random_.Below(many_files_ ? 80 : 8)));
   }
 
   // After a row past some digit, to the next letter or one further on.
@@ -176,10 +187,10 @@ class ModelRun {
     };
   }
 
-  void Write() {
+  void Write(uint64_t changes = 6) {
     Map next = Now();
     WriteBatch batch;
-    for (uint64_t i = random_.Below(5); i <= 5; ++i) Add(batch, next);
+    for (uint64_t i = random_.Below(5); i < changes; ++i) Add(batch, next);
     Write(batch, std::move(next));
   }
 
@@ -237,7 +248,7 @@ class ModelRun {
   void Add(WriteBatch& batch, Map& next) {
     std::string key = Key();
     if (random_.OneIn(25)) {
-      std::string end = Key();
+      std::string end = many_files_ ? key + "9" : Key();
       if (key < end) next.erase(next.lower_bound(key), next.lower_bound(end));
       batch.DeleteRange({key, end});
     } else if (random_.OneIn(3)) {
@@ -245,6 +256,8 @@ class ModelRun {
       batch.Delete(key);
     } else {
       std::string value(random_.Below(200), static_cast<char>('A' + random_.Below(26)));
+      if (many_files_)
+        std::ranges::generate(value, [&] { return static_cast<char>(random_.Next()); });
       const bool fresh = !next.contains(key);
       next[key] = value;
       fresh ? batch.PutNew(key, std::move(value)) : batch.Put(key, std::move(value));
@@ -351,6 +364,13 @@ class ModelRun {
     EXPECT_EQ(told_, before) << "told by the time it is done";
   }
 
+  void Scrub() {
+    Settle();
+    pins_.clear();
+    const auto status = Await<absl::Status>([&](auto done) { engine_->Scrub(std::move(done)); });
+    ASSERT_TRUE(status.ok()) << status;
+  }
+
   // The group does nothing while its rows are replaced, here as in a node.
   void Install() {
     Settle();
@@ -371,6 +391,7 @@ class ModelRun {
     now.insert(rows.begin(), rows.end());
   }
 
+  const bool many_files_;
   testing::TempDirectory directory_;
   testing::ThreadExecutor executor_;
   testing::SimRandom random_;
@@ -384,10 +405,10 @@ class ModelRun {
 TEST(EngineModel, EveryAnswerIsOneMomentsAndEveryCrashAPrefix) {
   const char* only = std::getenv("FASTPATH_SEED");
   const uint64_t first = only != nullptr ? std::strtoull(only, nullptr, 10) : 1;
-  const uint64_t last = only != nullptr ? first : effort::Amount(4, 12);
+  const uint64_t last = only != nullptr ? first : effort::Amount(6, 18);
   for (uint64_t seed = first; seed <= last; ++seed) {
     SCOPED_TRACE("FASTPATH_SEED=" + std::to_string(seed));
-    ModelRun run(seed);
+    ModelRun run(seed, /*many_files=*/seed % 3 == 0);
     for (int step = 0; step < 500 && !::testing::Test::HasFailure(); ++step) run.Step();
     if (::testing::Test::HasFailure()) return;
     run.Finish();

@@ -120,7 +120,6 @@ TEST_F(RocksEngineTest, AViewOfTheFirstGenerationCostsNoRowInACompaction) {
   EXPECT_EQ(*Get("first"), "kept");
 }
 
-// RocksDB opens the files of an overfull table cache when it first reads them.
 TEST_F(RocksEngineTest, AnInstallWritesNoFileForARangeThatStaysEmpty) {
   ASSERT_TRUE(Open({.table_install_bytes = 0}).ok());
   ASSERT_TRUE(Put("1200a", "old").ok());
@@ -646,23 +645,18 @@ TEST_F(RocksLevelTest, AScanThatCannotReadTheNextFileIsDataLoss) {
   EXPECT_TRUE(absl::IsDataLoss(Scan({"a", "e"}, {.reverse = true}).status())) << "backwards";
 }
 
-// RocksDB may read the damaged block when it places the new files. Then nothing is installed.
 TEST_F(RocksLevelTest, AnInstallKeepsNoOldRowBehindAFileThatCannotBeRead) {
   FlipAndOpen(2);
-  const absl::Status status = Install({{"b5", "e"}, {"x", "y"}}, {{"x1", "new"}});
-  EXPECT_TRUE(status.ok() || absl::IsDataLoss(status)) << status;
-  EXPECT_EQ(Get("d100")->has_value(), !status.ok());
-  EXPECT_EQ(Get("x1")->has_value(), status.ok());
+  ASSERT_TRUE(Install({{"b5", "e"}, {"x", "y"}}, {{"x1", "new"}}).ok());
+  EXPECT_EQ(*Get("d100"), std::nullopt);
+  EXPECT_EQ(*Get("x1"), "new");
 }
 
 TEST_F(RocksLevelTest, ACompactionThatCannotReadTheNextFileLosesNoRow) {
   FlipAndOpen(2);
-  absl::Status status;
-  while (status.ok() && fs::exists(tables_[2])) {
-    for (const char* key : {"a", "d9"}) status.Update(Put(key, "later"));
-    status.Update(Flush());
-  }
-  EXPECT_TRUE(absl::IsAborted(status)) << status;
+  for (const char* key : {"a", "d9"}) ASSERT_TRUE(Put(key, "later").ok());
+  const auto status = Await<absl::Status>([&](auto done) { engine_->Scrub(std::move(done)); });
+  EXPECT_TRUE(absl::IsDataLoss(status)) << status;
   FlipAndOpen(2);
   EXPECT_EQ(Scan({"a1", "d2"})->rows.size(), 400u);
 }
@@ -876,26 +870,6 @@ TEST_F(RocksEngineTest, NothingIsWrittenOutAfterAGenerationThatFailed) {
   ASSERT_TRUE(Open().ok());
   EXPECT_EQ(*Get("key1"), std::nullopt);
   EXPECT_EQ(*Get(AppliedKey(3)), std::nullopt) << "applied through what is not there";
-}
-
-// A replica takes DataLoss for damage to its own group. After this failure no group's writes can
-// become durable.
-TEST_F(RocksEngineTest, DamageThatACompactionMeetsFailsTheEngineAndNotAGroup) {
-  ASSERT_TRUE(Open().ok());
-  absl::Status status;
-  for (int i = 0; status.ok() && i < 100; ++i) {
-    // The damage is in the middle row, because RocksDB 9 caches a new file's first and last block.
-    for (const char* key : {"a", "m", "z"}) {
-      ASSERT_TRUE(Put(key, std::string(20'000, static_cast<char>('a' + i % 26))).ok());
-    }
-    status = Flush();
-    for (const auto& file : fs::directory_iterator(path())) {
-      if (file.path().extension() == ".sst") Damage(file.path(), 30'000, 30'001);
-    }
-  }
-  EXPECT_TRUE(absl::IsAborted(status)) << status;
-  EXPECT_NE(std::string(status.message()).find("Corruption"), std::string::npos) << status;
-  EXPECT_EQ(Put("key", "value"), status);
 }
 
 // Views keep what they see through freezes and write-outs.

@@ -18,6 +18,7 @@
 #include "rocksdb/db.h"
 #include "rocksdb/env.h"
 #include "storage/keys.h"
+#include "storage/rocks_files.h"
 #include "storage/rocks_open.h"
 #include "storage/rocks_reclaim.h"
 #include "tests/storage/small_disk.h"
@@ -56,7 +57,7 @@ class WriteOutTest : public ::testing::Test {
 
   testing::TempDirectory directory_;
   std::shared_ptr<SmallDisk> disk_ = std::make_shared<SmallDisk>();
-  std::unique_ptr<rocksdb::Env> env_ = rocksdb::NewCompositeEnv(disk_);
+  std::unique_ptr<rocksdb::Env> env_ = RocksEnv(disk_);
   rocksdb::Options options_;
   std::unique_ptr<rocksdb::DB> db_;
   WriteTable generation_;
@@ -83,7 +84,9 @@ TEST(WriteOutReclaim, DroppedTablesGiveTheirSpaceBack) {
   constexpr uint64_t kTableBytes = kGenerations * kRows * kRowBytes;
   testing::TempDirectory directory;
   const std::string path = directory.path() + "/db";
+  const std::unique_ptr<rocksdb::Env> env = RocksEnv(rocksdb::FileSystem::Default());
   rocksdb::Options options;
+  options.env = env.get();
   options.create_if_missing = true;
   options.compression = rocksdb::kNoCompression;
   options.target_file_size_base = kTableBytes / 32;
@@ -173,7 +176,8 @@ TEST_F(WriteOutTest, AClosingReclaimerDoesNotWaitForSpace) {
   ASSERT_TRUE(OpenRocksDb(options_, directory_.path() + "/db", db_).ok());
   const StarvedCompactions none_noticed;
   std::atomic<bool> sweeps = false;
-  Reclaimer reclaimer(db_.get(), &none_noticed, [&] { sweeps = true; });
+  CompactionPause pause(db_.get());
+  Reclaimer reclaimer(db_.get(), &none_noticed, &pause, [&] { sweeps = true; });
   reclaimer.WrittenOut();
   reclaimer.Sweep();
   // The pause lets the sweep begin. If it has not, the test only shows less.
