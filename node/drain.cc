@@ -57,7 +57,8 @@ void Node::Drain(Micros give_up, Micros led_at) {
     ports_.executor->At(now + kPoll_us, lifetime_.Guard([=, this] { Drain(give_up, led_at); }));
     return;
   }
-  auto drained = lifetime_.Guard([this](absl::Status) {
+  auto drained = lifetime_.Guard([this](absl::Status flushed) {
+    if (!flushed.ok()) return Fail(std::move(flushed));
     if (drained_) std::exchange(drained_, nullptr)();
   });
   ports_.executor->At(now + kFlush_us, [drained]() mutable { drained(absl::OkStatus()); });

@@ -482,7 +482,8 @@ void Node::Recover() {
 }
 
 void Node::RecoverGroups() {
-  directory_->LoadStored(lifetime_.Guard([this] {
+  directory_->LoadStored(lifetime_.Guard([this](absl::Status loaded) {
+    if (!loaded.ok()) return Fail(std::move(loaded));
     shard_->Recover(log_->TakeRecovered(), lifetime_.Guard([this](absl::Status status) {
       if (!status.ok()) return Fail(std::move(status));
       RunUnlessDuplicate();

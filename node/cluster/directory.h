@@ -24,7 +24,7 @@ class Directory {
   void Update(const api::Map& map);
   // Does the same with the local meta replica's map; within a second if its nodes are the same.
   void Remember();
-  void LoadStored(std::function<void()> done);
+  void LoadStored(std::function<void(absl::Status)> done);
   // News about a node, from itself or from meta. It overrides the map until the map has a newer
   // entry.
   void Learn(const api::Node& node) { learned_[node.id()] = node; }
