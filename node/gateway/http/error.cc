@@ -20,8 +20,21 @@ constexpr std::pair<std::string_view, std::string_view> kFixedMessages[] = {
     {"TrimmedDataAccessException",
      "The operation attempted to read past the oldest stream record in a shard"}};
 
+// A message may repeat megabytes of the request. Its reason is at its start or at its end.
+std::string WithoutMiddle(std::string_view message) {
+  constexpr size_t kEndBytes = 8u << 10;
+  if (message.size() <= 2 * kEndBytes) return std::string(message);
+  const auto character_at = [&](size_t at) {
+    while (at > 0 && (message[at] & 0xc0) == 0x80) --at;
+    return at;
+  };
+  return std::string(message.substr(0, character_at(kEndBytes)))
+      .append("...")
+      .append(message.substr(character_at(message.size() - kEndBytes)));
+}
+
 Error Make(const char* space, std::string_view name, std::string_view message, int status = 400) {
-  return {status, std::string(space).append(name), std::string(message), ""};
+  return {status, std::string(space).append(name), WithoutMiddle(message), ""};
 }
 
 }  // namespace

@@ -1,6 +1,8 @@
 // The messages that a healthy cluster does not give. tests/gateway has the others.
 #include <gtest/gtest.h>
 
+#include <string>
+
 #include "node/gateway/http/error.h"
 
 namespace fastpath::node::gateway {
@@ -13,6 +15,17 @@ TEST(Messages, AMistakeNamesNoFieldOfTheNativeProtocol) {
             "One or more parameter values were invalid: an empty attribute name");
   for (const char* kept : {"", ": ", "items[", "update.a", "update.a b: c", "job.json: damaged"}) {
     EXPECT_EQ(ValidationError(kept).message, kept);
+  }
+}
+
+TEST(Messages, ARefusalRepeatsOnlyTheEndsOfALongInput) {
+  std::string input;
+  for (int i = 0; i < 1'000'000; ++i) input += "€";
+  for (const auto refuse : {ValidationError, SerializationError}) {
+    const std::string message = refuse("Value '" + input + "' is too long").message;
+    EXPECT_LT(message.size(), 17'000u);
+    EXPECT_TRUE(message.starts_with("Value '€") && message.ends_with("€' is too long"));
+    EXPECT_NE(message.find("€...€"), std::string::npos);
   }
 }
 
