@@ -78,6 +78,8 @@ rocksdb::Status IngestFiles(rocksdb::DB* db, std::vector<std::string> files) {
   rocksdb::Status status;
   for (int attempt = 1; attempt <= kIngestAttempts; ++attempt) {
     status = attempt == 1 ? IngestOnce(db, files) : IngestIntoLevelZero(db, files);
+    // RocksDB forgets a file that it has linked into its directory but could not sync.
+    if (!status.ok()) RocksFiles::Of(db).RemoveUnusedFiles(db).PermitUncheckedError();
     if (!status.IsCorruption()) break;
     RocksFiles::Of(db).Count(status);
   }

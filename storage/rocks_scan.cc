@@ -1,7 +1,9 @@
 #include "storage/rocks_scan.h"
 
 #include <algorithm>
+#include <functional>
 #include <memory>
+#include <type_traits>
 #include <utility>
 
 #include "raft/check.h"
@@ -21,6 +23,18 @@ constexpr size_t kStepGrowth = 4;
 // Often there is one row to skip, or none.
 constexpr size_t kNextsBeforeSeek = 4;
 constexpr size_t kCopiedRowsLimitBytes = 15u << 10;  // The item cache takes no more.
+
+using TableFilter = std::function<bool(const rocksdb::TableProperties&)>;
+
+// Since RocksDB 11.9 the option is a pointer, so `filter` must outlive the iterator.
+template <typename Option>
+void SetTableFilter(Option& option, TableFilter& filter) {
+  if constexpr (std::is_pointer_v<Option>) {
+    option = &filter;
+  } else {
+    option = std::move(filter);
+  }
+}
 
 class ScanReads final : public CheckedReads {
  public:
@@ -211,10 +225,12 @@ rocksdb::Status RocksScan::ReadStep(rocksdb::DB* db, rocksdb::ReadOptions& read)
   read.iterate_lower_bound = &lower;
   read.iterate_upper_bound = &upper;
   read.fill_cache = read.fill_cache && skipped_.empty();
+  TableFilter filter;
   if (const std::optional<PartitionDigest> partition = OnlyPartitionOf(step_.range)) {
-    read.table_filter = [digest = *partition](const rocksdb::TableProperties& table) {
+    filter = [digest = *partition](const rocksdb::TableProperties& table) {
       return MayHold(table, digest);
     };
+    SetTableFilter(read.table_filter, filter);
   }
   ScanReads reads(skipped_);
   const std::unique_ptr<rocksdb::Iterator> at(db->NewIterator(read));

@@ -30,7 +30,7 @@ namespace fastpath::storage {
 
 class BadDisk : public rocksdb::FileSystemWrapper {
  public:
-  enum class Call { kRead, kAppend, kSync, kRename, kRemove };
+  enum class Call { kRead, kReopen, kAppend, kSync, kRename, kRemove };
   struct Access {
     Call call;
     const std::string& file;
@@ -76,6 +76,12 @@ class BadDisk : public rocksdb::FileSystemWrapper {
     rocksdb::IOStatus status = target()->NewWritableFile(name, options, file, context);
     if (status.ok()) *file = std::make_unique<Writer>(std::move(*file), this, name);
     return status;
+  }
+  rocksdb::IOStatus ReopenWritableFile(const std::string& name, const rocksdb::FileOptions& options,
+                                       std::unique_ptr<rocksdb::FSWritableFile>* file,
+                                       rocksdb::IODebugContext* context) override {
+    if (const int error = Ask({Call::kReopen, name})) return Failure(name, error);
+    return target()->ReopenWritableFile(name, options, file, context);
   }
   rocksdb::IOStatus RenameFile(const std::string& from, const std::string& to,
                                const rocksdb::IOOptions& options,

@@ -96,7 +96,12 @@ TEST_F(FailedReadTest, AnOpenFailsOrLeavesAllReadsRight) {
 
 // The footer has no checksum.
 TEST_F(FailedReadTest, NoWrongBitInAFooterLosesARow) {
-  Fill();
+  ASSERT_TRUE(Open().ok());
+  for (const char group : {'a', 'b', 'c'}) {
+    Rows rows = NewRows(group, 60);
+    for (KeyValue& row : rows) row.second += std::string(200, 'x');  // The blocks are compressed.
+    ASSERT_TRUE(Install({RangeOf(group)}, rows).ok());
+  }
   engine_.reset();
   const std::string table = Tables()[2];
   const auto flip = [&](int bit) {
@@ -271,6 +276,14 @@ TEST_F(FailedWriteTest, TheOldManifestStaysWhileTheSwitchToANewOneFails) {
   disk_->Mend();
   ASSERT_TRUE(Open().ok());
   EXPECT_TRUE(IsComplete());
+}
+
+TEST_F(FailedWriteTest, AnIngestionThatFailsLeavesNoFile) {
+  ASSERT_TRUE(Open().ok());
+  disk_->FailOnce(Call::kReopen, ".sst", 0, ENOSPC);
+  EXPECT_TRUE(Write(NewRows('a', 5)).ok());
+  EXPECT_TRUE(disk_->Mend());
+  EXPECT_EQ(Tables().size(), 1u);
 }
 
 TEST_F(FailedWriteTest, AScrubRemovesStagedFilesThatWereLeftButNotThoseOfAnInstall) {
