@@ -21,11 +21,12 @@ thread_local std::set<std::filesystem::path>* synced_paths = nullptr;
 
 class FailedReadTest : public BadDiskTest {
  protected:
-  // Four files in the last level. Two generations above them replace and delete some rows.
+  // Four files in the last level, which takes them only if their ranges do not touch. Two
+  // generations above them replace and delete some rows.
   void Fill() {
     ASSERT_TRUE(Open().ok());
     for (const char group : {'a', 'b', 'c', 'd'}) {
-      ASSERT_TRUE(Install({RangeOf(group)}, NewRows(group, 60)).ok());
+      ASSERT_TRUE(Install({{{group}, {group, 'z'}}}, NewRows(group, 60)).ok());
     }
     ASSERT_TRUE(Write(NewRows('b', 60, 2), {{"a1020", "a1030"}, {"c1010", "c1050"}}).ok());
     ASSERT_TRUE(Write(NewRows('c', 60, 3), {{"b1005", "b1045"}}).ok());
@@ -100,7 +101,7 @@ TEST_F(FailedReadTest, NoWrongBitInAFooterLosesARow) {
   for (const char group : {'a', 'b', 'c'}) {
     Rows rows = NewRows(group, 60);
     for (KeyValue& row : rows) row.second += std::string(200, 'x');  // The blocks are compressed.
-    ASSERT_TRUE(Install({RangeOf(group)}, rows).ok());
+    ASSERT_TRUE(Install({{{group}, {group, 'z'}}}, rows).ok());
   }
   engine_.reset();
   const std::string table = Tables()[2];
@@ -151,7 +152,7 @@ TEST_F(FailedReadTest, AQueryRemembersNothingOfAFailedRead) {
   for (const char group : {'a', 'b', 'c'}) {
     Rows rows = NewRows(group, 20);
     for (KeyValue& row : rows) row.first = key(row.first);
-    ASSERT_TRUE(Install({{key(RangeOf(group).begin), key(RangeOf(group).end)}}, rows).ok());
+    ASSERT_TRUE(Install({{key({group}), key({group, 'z'})}}, rows).ok());
   }
   const KeyRange query{key("a"), key("z")};
   for (const bool head_deleted : {false, true}) {
@@ -265,13 +266,15 @@ TEST_F(FailedWriteTest, AManifestWithoutSpaceOnlyDelaysTheEngine) {
 TEST_F(FailedWriteTest, TheOldManifestStaysWhileTheSwitchToANewOneFails) {
   ASSERT_TRUE(Open().ok());
   ASSERT_TRUE(Write(NewRows('a', 5)).ok());
-  disk_->Set([appended = false](const BadDisk::Access& access) mutable {
+  disk_->Set([appended = false, table = Tables().at(0)](const BadDisk::Access& access) mutable {
+    if (access.call == Call::kRead && access.file == table) return EIO;
     const bool first = access.call == Call::kAppend &&
                        access.file.find("MANIFEST") != std::string::npos &&
                        !std::exchange(appended, true);
     return first || (access.call == Call::kRename && access.file.ends_with("CURRENT")) ? ENOSPC : 0;
   });
-  for (int i = 0; i < 2; ++i) EXPECT_FALSE(Scrub().ok());
+  for (int i = 0; i < 2; ++i) EXPECT_FALSE(Install({RangeOf('x')}, NewRows('x', 5)).ok());
+  EXPECT_FALSE(Scrub().ok());  // After a failed compaction RocksDB looks for files to remove.
   engine_.reset();
   disk_->Mend();
   ASSERT_TRUE(Open().ok());
