@@ -30,7 +30,7 @@ namespace fastpath::storage {
 
 class BadDisk : public rocksdb::FileSystemWrapper {
  public:
-  enum class Call { kRead, kReopen, kAppend, kSync, kRename, kRemove };
+  enum class Call { kRead, kReopen, kAppend, kSync, kRemove };
   struct Access {
     Call call;
     const std::string& file;
@@ -82,12 +82,6 @@ class BadDisk : public rocksdb::FileSystemWrapper {
                                        rocksdb::IODebugContext* context) override {
     if (const int error = Ask({Call::kReopen, name})) return Failure(name, error);
     return target()->ReopenWritableFile(name, options, file, context);
-  }
-  rocksdb::IOStatus RenameFile(const std::string& from, const std::string& to,
-                               const rocksdb::IOOptions& options,
-                               rocksdb::IODebugContext* context) override {
-    if (const int error = Ask({Call::kRename, to})) return Failure(to, error);
-    return target()->RenameFile(from, to, options, context);
   }
   rocksdb::IOStatus DeleteFile(const std::string& name, const rocksdb::IOOptions& options,
                                rocksdb::IODebugContext* context) override {

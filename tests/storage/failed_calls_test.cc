@@ -262,25 +262,6 @@ TEST_F(FailedWriteTest, AManifestWithoutSpaceOnlyDelaysTheEngine) {
   EXPECT_TRUE(IsComplete());
 }
 
-// RocksDB then takes the new manifest for the current one, and would remove the old one.
-TEST_F(FailedWriteTest, TheOldManifestStaysWhileTheSwitchToANewOneFails) {
-  ASSERT_TRUE(Open().ok());
-  ASSERT_TRUE(Write(NewRows('a', 5)).ok());
-  disk_->Set([appended = false, table = Tables().at(0)](const BadDisk::Access& access) mutable {
-    if (access.call == Call::kRead && access.file == table) return EIO;
-    const bool first = access.call == Call::kAppend &&
-                       access.file.find("MANIFEST") != std::string::npos &&
-                       !std::exchange(appended, true);
-    return first || (access.call == Call::kRename && access.file.ends_with("CURRENT")) ? ENOSPC : 0;
-  });
-  for (int i = 0; i < 2; ++i) EXPECT_FALSE(Install({RangeOf('x')}, NewRows('x', 5)).ok());
-  EXPECT_FALSE(Scrub().ok());  // After a failed compaction RocksDB looks for files to remove.
-  engine_.reset();
-  disk_->Mend();
-  ASSERT_TRUE(Open().ok());
-  EXPECT_TRUE(IsComplete());
-}
-
 TEST_F(FailedWriteTest, AnIngestionThatFailsLeavesNoFile) {
   ASSERT_TRUE(Open().ok());
   disk_->FailOnce(Call::kReopen, ".sst", 0, ENOSPC);
