@@ -16,6 +16,7 @@ struct FilesOpening : std::enable_shared_from_this<FilesOpening> {
   Disk* disk = nullptr;
   absl::AnyInvocable<void(absl::StatusOr<LogFiles>)> done;
   LogFiles log;
+  std::unique_ptr<DiskFile> end_file;
 
   void Start() {
     disk->List([self = shared_from_this()](absl::StatusOr<std::vector<Disk::Entry>> entries) {
@@ -27,8 +28,22 @@ struct FilesOpening : std::enable_shared_from_this<FilesOpening> {
         self->log.next_number = std::max(self->log.next_number, *number + 1);
       }
       self->log.scans.resize(self->log.files.size());
-      self->OpenFile(0);
+      const bool recorded = std::ranges::count(*entries, kLogEndFile, &Disk::Entry::name) > 0;
+      recorded ? self->ReadEnd() : self->OpenFile(0);
     });
+  }
+
+  void ReadEnd() {
+    disk->Open(kLogEndFile, 0, /*sync=*/false,
+               [self = shared_from_this()](absl::StatusOr<std::unique_ptr<DiskFile>> file) {
+                 if (!file.ok()) return self->done(file.status());
+                 self->end_file = *std::move(file);
+                 self->end_file->Read(0, kLogAlignment, [self](absl::StatusOr<std::string> bytes) {
+                   if (!bytes.ok()) return self->done(bytes.status());
+                   self->log.recorded_end = DecodeRecordedEnd(*bytes);
+                   self->OpenFile(0);
+                 });
+               });
   }
 
   void OpenFile(size_t i) {

@@ -13,7 +13,8 @@
 namespace fastpath::storage {
 namespace {
 
-constexpr uint32_t kMagic = 0x424c5046;  // "FPLB"
+constexpr uint32_t kMagic = 0x424c5046;     // "FPLB"
+constexpr uint32_t kEndMagic = 0x454c5046;  // "FPLE"
 constexpr size_t kRecordCrcBytes = 4;
 // Before a record that is moved: at most this many, and twice as many with each further try.
 constexpr uint32_t kFillers = 4;
@@ -69,6 +70,12 @@ uint32_t HeaderCrc(const char* header) {
   return Crc32c(std::string_view(header + 8, kBatchHeaderBytes - 8));
 }
 
+void PutState(std::string& body, const raft::HardState& state) {
+  raft::PutVarint(body, state.term);
+  raft::PutVarint(body, state.vote);
+  raft::PutVarint(body, state.commit);
+}
+
 }  // namespace
 
 std::optional<BatchHeader> DecodeBatchHeader(std::string_view at, uint64_t offset) {
@@ -86,6 +93,36 @@ std::optional<BatchHeader> DecodeBatchHeader(std::string_view at, uint64_t offse
   header.first_live = Load<uint64_t>(bytes + 56);
   if (header.offset != offset) return std::nullopt;
   return header;
+}
+
+bool BatchWasBegun(std::string_view at, LogPosition place) {
+  const auto has_place = [&](size_t field) {
+    return LogPosition{Load<uint64_t>(&at[field]), Load<uint64_t>(&at[field + 8])} == place;
+  };
+  return at.size() >= kBatchHeaderBytes && (has_place(16) || has_place(40));
+}
+
+std::string EncodeRecordedEnd(const RecordedEnd& end) {
+  std::string sector(kLogAlignment, '\0');
+  char* bytes = sector.data();
+  Store<uint32_t>(bytes, kEndMagic);
+  Store<uint64_t>(bytes + 8, end.segment);
+  Store<uint64_t>(bytes + 16, end.file_bytes);
+  Store<uint64_t>(bytes + 24, end.position.generation);
+  Store<uint64_t>(bytes + 32, end.position.offset);
+  Store<uint32_t>(bytes + 4, HeaderCrc(bytes));
+  return sector;
+}
+
+std::optional<RecordedEnd> DecodeRecordedEnd(std::string_view bytes) {
+  const char* at = bytes.data();
+  if (bytes.size() < kBatchHeaderBytes || Load<uint32_t>(at) != kEndMagic ||
+      Load<uint32_t>(at + 4) != HeaderCrc(at)) {
+    return std::nullopt;
+  }
+  return RecordedEnd{.segment = Load<uint64_t>(at + 8),
+                     .file_bytes = Load<uint64_t>(at + 16),
+                     .position = {Load<uint64_t>(at + 24), Load<uint64_t>(at + 32)}};
 }
 
 absl::StatusOr<Record> DecodeRecord(std::string_view body) {
@@ -233,10 +270,7 @@ void BatchBuilder::AppendFillers(uint32_t count) {
 }
 
 RecordPlace BatchBuilder::AddState(raft::GroupId group, const raft::HardState& state) {
-  std::string& body = StartBody(RecordKind::kState, group);
-  raft::PutVarint(body, state.term);
-  raft::PutVarint(body, state.vote);
-  raft::PutVarint(body, state.commit);
+  PutState(StartBody(RecordKind::kState, group), state);
   return EndBody({});
 }
 
@@ -282,6 +316,13 @@ std::string BatchBuilder::Finish(LogPosition through, uint64_t first_live) {
   Store<uint64_t>(header + 56, first_live);
   Store<uint32_t>(header + 4, HeaderCrc(header));
   return std::move(buffer_);
+}
+
+std::string StateBody(raft::GroupId group, const raft::HardState& state) {
+  std::string body(1, static_cast<char>(RecordKind::kState));
+  raft::PutVarint(body, group);
+  PutState(body, state);
+  return body;
 }
 
 std::string AsKept(std::string_view entry_body) {

@@ -31,6 +31,14 @@
 //                       place, and what follows it stays
 //              start:   varint(index) varint(term); entries up to it are gone
 //
+//   END     := magic:u32 "FPLE"   a file of one sector, beside the segments
+//              crc:u32            CRC32C of the next 56 bytes
+//              segment:u64        the number in the name of the newest segment's file
+//              file_bytes:u64     that file has at least this size
+//              generation:u64  offset:u64
+//                                 the log is durable at least up to this position
+//              zeros
+//
 // A batch is one write and one sync, and the next begins after that sync: it is
 // valid as a whole or not there. One LogWrite lies within one batch.
 //
@@ -41,7 +49,9 @@
 // Torn or corrupt (storage/DESIGN.md): let the valid batches of the newest segment
 // end at X. It is corrupt if a valid header of its generation has through_offset >
 // X. An older segment is corrupt if its valid batches end before the place that the
-// next one names. Otherwise the bytes after X were never durable and are cut.
+// next one names. The log is corrupt if it lacks anything that END names, unless it has a
+// later generation than END: release 0.6 and earlier ones ignore that file. Otherwise the
+// bytes after X are cut.
 #pragma once
 
 #include <cstdint>
@@ -87,6 +97,21 @@ struct BatchHeader {
 
 // The header at `offset`, whose bytes `at` begins with; nullopt if there is none.
 std::optional<BatchHeader> DecodeBatchHeader(std::string_view at, uint64_t offset);
+
+// Whether a batch was begun at `place`, where `at` begins and which is not the start of a segment.
+// Its header has the place twice, so this holds also after damage to one field.
+bool BatchWasBegun(std::string_view at, LogPosition place);
+
+inline constexpr char kLogEndFile[] = "END";
+
+struct RecordedEnd {
+  uint64_t segment = 0;
+  uint64_t file_bytes = 0;
+  LogPosition position;
+};
+std::string EncodeRecordedEnd(const RecordedEnd& end);
+// nullopt: the file was never written, or is damaged. It then proves nothing.
+std::optional<RecordedEnd> DecodeRecordedEnd(std::string_view bytes);
 
 // Never-change values.
 enum class RecordKind : uint8_t {
@@ -166,6 +191,7 @@ class BatchBuilder {
   uint32_t body_crc_ = 0;
 };
 
+std::string StateBody(raft::GroupId group, const raft::HardState& state);  // Of kind kState.
 // The body of a record of kind kEntry as one of kind kKept.
 std::string AsKept(std::string_view entry_body);
 

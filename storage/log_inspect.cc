@@ -23,24 +23,6 @@ std::vector<LogVerdict::Part> WhateverIsWhole(const std::vector<SegmentScan>& sc
   return chain;
 }
 
-// A header of the newest generation, or of a later one, whose batch is not whole.
-std::optional<std::string> TornTail(const std::vector<SegmentScan>& scans, uint64_t newest) {
-  for (const SegmentScan& scan : scans) {
-    for (const BatchHeader& header : scan.headers) {
-      const bool whole =
-          std::any_of(scan.batches.begin(), scan.batches.end(), [&](const BatchHeader& batch) {
-            return batch.generation == header.generation && batch.offset == header.offset;
-          });
-      if (header.generation >= newest && !whole) {
-        return absl::StrCat("segment ", scan.name, " offset ", header.offset, ": a batch of ",
-                            header.records, " records in ", header.body_bytes,
-                            " bytes is not whole");
-      }
-    }
-  }
-  return std::nullopt;
-}
-
 std::vector<SegmentReport> Segments(const LogFiles& log,
                                     const std::vector<LogVerdict::Part>& chain) {
   std::vector<SegmentReport> reports;
@@ -80,12 +62,14 @@ struct Inspection : std::enable_shared_from_this<Inspection> {
   }
 
   void Judge() {
-    absl::StatusOr<LogVerdict> verdict = JudgeLog(log.scans);
+    absl::StatusOr<LogVerdict> verdict = JudgeLog(log.scans, log.recorded_end);
     result.damage = verdict.status();
     chain = verdict.ok() ? verdict->chain : WhateverIsWhole(log.scans);
     result.segments = Segments(log, chain);
-    if (verdict.ok()) {
-      result.torn_tail = TornTail(log.scans, chain.empty() ? 0 : chain.back().generation);
+    if (verdict.ok() && verdict->torn_tail) {
+      const auto& [scan, at] = *verdict->torn_tail;
+      result.torn_tail = absl::StrCat("segment ", log.scans[scan].name, " offset ", at.offset,
+                                      ": the last batch is not whole");
     }
     ReadParts(log, chain, replay, [self = shared_from_this()](absl::Status status) {
       self->result.damage.Update(status);

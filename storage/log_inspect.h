@@ -5,6 +5,7 @@
 // Threads: the executor of the disk. Nothing on disk is changed here.
 #pragma once
 
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <string>
@@ -31,10 +32,12 @@ struct LogInspection {
   // As of the last record of each group that could be read. If `damage` is set, any
   // of it may be stale or missing.
   std::map<raft::GroupId, LogReplay::Group> groups;
-  // A batch that was begun and is not whole: never durable, and cut by the next
-  // start. Says where.
+  // A last batch that is not whole, and not known to have been durable. The next start cuts it.
+  // Says where.
   std::optional<std::string> torn_tail;
   absl::Status damage;  // DataLoss or FailedPrecondition (a newer format): what JudgeLog said.
+
+  bool empty() const { return std::ranges::none_of(segments, &SegmentReport::live); }
 };
 
 // An error: the files could not be read.

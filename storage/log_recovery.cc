@@ -11,6 +11,16 @@
 namespace fastpath::storage {
 namespace {
 
+// A run that wrote no more than this after a segment's first batch does not keep that segment.
+// Otherwise a node that fails at every start, after a few notes, would fill its disk.
+constexpr uint64_t kShortRunBytes = 4 * kLogAlignment;
+
+// The first batch of the newest segment that the seal repeats.
+const BatchHeader& FirstRepeated(const SegmentScan& newest) {
+  const bool short_run = newest.end() - newest.batches.front().end() <= kShortRunBytes;
+  return short_run ? newest.batches.front() : newest.batches.back();
+}
+
 // One run; keeps itself alive through the callbacks it waits for.
 class Recovery : public std::enable_shared_from_this<Recovery> {
  public:
@@ -87,7 +97,7 @@ class Recovery : public std::enable_shared_from_this<Recovery> {
 
   // The replay so far counts only if the scans confirm the chain that it followed.
   void Judge(const std::vector<LogVerdict::Part>& expected) {
-    absl::StatusOr<LogVerdict> verdict = JudgeLog(files_.scans);
+    absl::StatusOr<LogVerdict> verdict = JudgeLog(files_.scans, files_.recorded_end);
     if (!verdict.ok()) return done_(verdict.status());
     verdict_ = *std::move(verdict);
     if (verdict_.chain != expected) {
@@ -108,39 +118,51 @@ class Recovery : public std::enable_shared_from_this<Recovery> {
 
   void Finish() {
     BatchBuilder seal({log_.generation, 0}, 0);
-    if (!verdict_.chain.empty()) ReplayNewest(seal);
+    if (!verdict_.chain.empty()) {
+      ReplayNewest(seal);
+      if (verdict_.torn_tail) NoteTornTail(seal);
+    }
     Seal(seal);
     const absl::Status status = replay_.Finish(log_.index, log_.groups);
     if (!status.ok()) return done_(status);
+    const bool in_doubt = log_.groups.contains(kTornTailNote);
+    for (auto& [id, group] : log_.groups) group.end_in_doubt = in_doubt;
     SortFiles();
     done_(std::move(log_));
   }
 
-  // The records of the very last batch get new places, in `seal`.
+  // The records of the repeated batches get new places, in `seal`.
   void ReplayNewest(BatchBuilder& seal) {
     const size_t file = verdict_.chain.back().scan;
     const std::string& name = files_.files[file].name;
-    const uint64_t last = files_.scans[file].batches.back().offset;
+    const uint64_t repeated = FirstRepeated(files_.scans[file]).offset;
+    const uint64_t end = files_.scans[file].end();
     ScanNewest(file, [&](const BatchHeader& batch, const TakenRecord& taken) {
-      if (batch.offset < last) {
+      if (batch.offset < repeated) {
         replay_.Apply(name, batch.generation, taken.place, taken.body);
-      } else if (batch.offset == last) {
+      } else if (batch.offset < end) {
         replay_.Apply(name, log_.generation, seal.AddBody(taken.body), taken.body);
       }
     });
     newest_pieces_.clear();
   }
 
-  // The new segment's first batch follows on what came before the newest one,
-  // which it repeats.
+  // The seal hides the torn tail from later starts, so the same batch must keep that knowledge.
+  void NoteTornTail(BatchBuilder& seal) {
+    const auto& [file, at] = *verdict_.torn_tail;
+    const std::string body = StateBody(kTornTailNote, {.term = at.generation, .commit = at.offset});
+    replay_.Apply(files_.files[file].name, log_.generation, seal.AddBody(body), body);
+  }
+
+  // The new segment's first batch follows on what came before the batches that it repeats.
   void Seal(BatchBuilder& builder) {
     LogPosition through;
     if (!verdict_.chain.empty()) {
       LogVerdict::Part& newest = verdict_.chain.back();
-      const BatchHeader& last = files_.scans[newest.scan].batches.back();
-      through = last.offset == 0 ? last.through : LogPosition{newest.generation, last.offset};
-      log_.end = {newest.generation, last.end()};
-      newest.end = last.offset;
+      const BatchHeader& first = FirstRepeated(files_.scans[newest.scan]);
+      through = first.offset == 0 ? first.through : LogPosition{newest.generation, first.offset};
+      log_.end = {newest.generation, newest.end};
+      newest.end = first.offset;
     }
     const bool any = !verdict_.chain.empty() && verdict_.chain.front().end != 0;
     log_.seal = builder.Finish(through, any ? verdict_.chain.front().generation : log_.generation);
@@ -151,8 +173,10 @@ class Recovery : public std::enable_shared_from_this<Recovery> {
   uint64_t DurableFirstLive() const {
     for (auto part = verdict_.chain.rbegin(); part != verdict_.chain.rend(); ++part) {
       const std::vector<BatchHeader>& batches = files_.scans[part->scan].batches;
+      const bool in_newest = part == verdict_.chain.rbegin();
       for (auto batch = batches.rbegin(); batch != batches.rend(); ++batch) {
-        if (batch->end() <= part->end) return batch->first_live;
+        const bool durable = in_newest ? batch != batches.rbegin() : batch->end() <= part->end;
+        if (durable) return batch->first_live;
       }
     }
     return 0;

@@ -7,7 +7,8 @@
 // proves nothing about pages the kernel has given up. So its records are
 // written again as the first batch of a new segment, and a segment is never
 // continued after a reopen. Until that batch is durable, no file is overwritten
-// that only the newest batch declares dead.
+// that only the newest batch declares dead. If the newest segment has little more
+// than its first batch, all its records are written again, and its file is freed.
 //
 // Threads: the executor of the disk. Nothing on disk is changed here.
 #pragma once

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "storage/crc32c.h"
+#include "storage/log_segments.h"
 
 namespace fastpath::storage {
 namespace {
@@ -50,6 +51,43 @@ absl::Status CheckTail(const std::vector<SegmentScan>& scans, const SegmentScan*
   return absl::OkStatus();
 }
 
+// A later generation outdates the record: a crash came before the next one, or an older release
+// has continued the log. The recorded file may have been reused since.
+absl::Status CheckRecordedEnd(const std::vector<SegmentScan>& scans, const SegmentScan* newest,
+                              const RecordedEnd& recorded) {
+  const LogPosition end = recorded.position;
+  if (newest != nullptr && newest->batches[0].generation > end.generation) return absl::OkStatus();
+  const std::string name = SegmentName(recorded.segment);
+  const auto scan = std::ranges::find(scans, name, &SegmentScan::name);
+  if (scan == scans.end()) {
+    return absl::DataLossError(absl::StrCat("log corrupt: its newest segment, ", name,
+                                            ", is missing. The file ", kLogEndFile, " names it"));
+  }
+  if (scan->bytes < recorded.file_bytes) {
+    return Corrupt(name, scan->bytes,
+                   absl::StrCat("the file ends here, but had ", recorded.file_bytes,
+                                " bytes according to the file ", kLogEndFile));
+  }
+  const bool same = !scan->batches.empty() && scan->batches[0].generation == end.generation;
+  if (same && scan->end() >= end.offset) return absl::OkStatus();
+  return Corrupt(name, same ? scan->end() : 0,
+                 absl::StrCat("the valid batches end here, but were durable up to offset ",
+                              end.offset, " according to the file ", kLogEndFile));
+}
+
+// It follows the newest segment's valid batches, or begins a later segment.
+std::optional<LogVerdict::TornTail> FindTornTail(const std::vector<SegmentScan>& scans,
+                                                 const SegmentScan* newest) {
+  const uint64_t generation = newest == nullptr ? 0 : newest->batches[0].generation;
+  for (size_t i = 0; i < scans.size(); ++i) {
+    if (&scans[i] == newest && newest->torn) return {{i, {generation, newest->end()}}};
+    for (const BatchHeader& header : scans[i].headers) {
+      if (header.generation > generation) return {{i, {header.generation, header.offset}}};
+    }
+  }
+  return std::nullopt;
+}
+
 bool IsBoundary(const SegmentScan& scan, uint64_t offset) {
   return std::any_of(scan.batches.begin(), scan.batches.end(),
                      [&](const BatchHeader& batch) { return batch.end() == offset; });
@@ -80,6 +118,7 @@ SegmentScanner::SegmentScanner(std::string name, Visit visit)
 
 // Only a batch that spans pieces is copied.
 void SegmentScanner::Add(std::string_view piece) {
+  scan_.bytes += piece.size();
   while (!held_.empty() && !piece.empty()) {
     const std::string_view more = piece.substr(0, wanted_bytes_ - held_.size());
     held_ += more;
@@ -111,7 +150,11 @@ size_t SegmentScanner::Scan(std::string_view bytes, bool last) {
       if (visit_) visit_(*header, taken);
     };
     const bool whole = continues && BatchIsWhole(*header, rest, visit);
-    if (whole) scan_.batches.push_back(*header);
+    if (whole) {
+      scan_.batches.push_back(*header);
+    } else if (offset_ > 0 && offset_ == scan_.end()) {
+      scan_.torn = BatchWasBegun(rest, {scan_.batches[0].generation, offset_});
+    }
     // Inside a valid batch nothing is a header, whatever it looks like.
     const uint64_t step = whole ? wanted_bytes_ : kLogAlignment;
     offset_ += step;
@@ -120,7 +163,8 @@ size_t SegmentScanner::Scan(std::string_view bytes, bool last) {
   return bytes.size() - rest.size();
 }
 
-absl::StatusOr<LogVerdict> JudgeLog(const std::vector<SegmentScan>& scans) {
+absl::StatusOr<LogVerdict> JudgeLog(const std::vector<SegmentScan>& scans,
+                                    const std::optional<RecordedEnd>& recorded) {
   LogVerdict verdict;
   for (const SegmentScan& scan : scans) {
     for (const BatchHeader& header : scan.headers) {
@@ -135,7 +179,9 @@ absl::StatusOr<LogVerdict> JudgeLog(const std::vector<SegmentScan>& scans) {
   if (!segments.ok()) return segments.status();
   const SegmentScan* newest = segments->empty() ? nullptr : &scans[segments->rbegin()->second];
   absl::Status tail = CheckTail(scans, newest);
+  if (recorded) tail.Update(CheckRecordedEnd(scans, newest, *recorded));
   if (!tail.ok()) return tail;
+  verdict.torn_tail = FindTornTail(scans, newest);
   if (newest == nullptr) return verdict;
 
   const uint64_t first_live = newest->batches.back().first_live;

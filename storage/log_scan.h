@@ -20,6 +20,8 @@ struct SegmentScan {
   std::vector<BatchHeader> headers;
   // The valid batches from offset 0 on, all of one generation, without a gap.
   std::vector<BatchHeader> batches;
+  bool torn = false;   // A batch was begun after them, and is not whole.
+  uint64_t bytes = 0;  // Of the file.
   uint64_t end() const { return batches.empty() ? 0 : batches.back().end(); }
 };
 
@@ -60,11 +62,18 @@ struct LogVerdict {
   };
   std::vector<Part> chain;       // The log, oldest first; empty: no log.
   uint64_t next_generation = 1;  // Never used before, as far as the files say.
+  // A batch after the log's end that is not whole. A crash tore it, or it was damaged later.
+  struct TornTail {
+    size_t scan = 0;
+    LogPosition at;
+  };
+  std::optional<TornTail> torn_tail;
 };
 
 // DataLoss: the log is corrupt, with segment and offset. FailedPrecondition:
 // written by a newer version.
-absl::StatusOr<LogVerdict> JudgeLog(const std::vector<SegmentScan>& scans);
+absl::StatusOr<LogVerdict> JudgeLog(const std::vector<SegmentScan>& scans,
+                                    const std::optional<RecordedEnd>& recorded = std::nullopt);
 
 // The chain that JudgeLog will find if the log is sound, before the older files are scanned.
 // `heads`: the header at offset 0 of each file. `scan` is of file `newest`, and has a batch.

@@ -10,6 +10,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/strings/str_cat.h"
 #include "raft/check.h"
+#include "storage/log_end.h"
 #include "storage/log_format.h"
 #include "storage/log_index.h"
 #include "storage/log_reader.h"
@@ -61,13 +62,16 @@ struct InFlight {
 
 class RaftLogImpl : public RaftLog {
  public:
-  RaftLogImpl(Disk* disk, Executor* executor, Options options, RecoveredLog recovered)
+  RaftLogImpl(Disk* disk, Executor* executor, Options options, RecoveredLog recovered,
+              std::unique_ptr<DiskFile> end_file)
       : disk_(disk),
         executor_(executor),
         options_(options),
         recovered_(std::move(recovered.groups)),
         index_(std::move(recovered.index)),
         segments_(disk, options.segment_bytes, options.spare_segments),
+        end_writer_(executor, options.clock, std::move(end_file),
+                    [this](absl::Status status) { Fail(std::move(status)); }),
         next_generation_(recovered.generation),
         found_end_(recovered.end) {
     segments_.Restore(std::move(recovered.live), std::move(recovered.free), recovered.next_number);
@@ -151,6 +155,7 @@ class RaftLogImpl : public RaftLog {
   void DropUnwantedCopies();
   Micros NotBefore() const;
   void FormBatch(bool internal, bool users);
+  void AppendBatch(std::string batch);
   void FormWrite(BatchBuilder& builder, Pending pending);
   void TellDurable(InFlight batch);
   void Dequeued(raft::GroupId group);
@@ -178,6 +183,7 @@ class RaftLogImpl : public RaftLog {
   std::map<raft::GroupId, Recovered> recovered_;
   LogIndex index_;
   LogSegments segments_;
+  LogEndWriter end_writer_;
   uint64_t next_generation_;
   LogPosition position_;    // The end of what is durable.
   LogPosition groups_end_;  // The same without notes and the log's own records.
@@ -358,13 +364,20 @@ void RaftLogImpl::FormBatch(bool internal, bool users) {
   if (options_.clock != nullptr) last_start_ = options_.clock->Monotonic();
   batch.first_live = segments_.oldest().generation;
   batch.end = {at.generation, builder.end()};
-  std::vector<std::string> pieces;
-  pieces.push_back(builder.Finish(position_, batch.first_live));
-  active.file.file->Write(at.offset, std::move(pieces), /*sync=*/true,
-                          [this, alive = Alive(alive_)](absl::Status status) {
-                            if (!alive.expired()) Written(std::move(status));
-                          });
+  AppendBatch(builder.Finish(position_, batch.first_live));
   for (Task& read : std::exchange(waiting_reads_, {})) read();
+}
+
+void RaftLogImpl::AppendBatch(std::string batch) {
+  const Segment& active = segments_.active();
+  Done written = [this, alive = Alive(alive_)](absl::Status status) {
+    if (!alive.expired()) Written(std::move(status));
+  };
+  if (active.end == 0)
+    return end_writer_.BeginSegment(active, std::move(batch), std::move(written));
+  std::vector<std::string> pieces;
+  pieces.push_back(std::move(batch));
+  active.file.file->Write(active.end, std::move(pieces), /*sync=*/true, std::move(written));
 }
 
 void RaftLogImpl::FormWrite(BatchBuilder& builder, Pending pending) {
@@ -411,6 +424,7 @@ void RaftLogImpl::Written(absl::Status status) {
   Segment& active = segments_.active();
   active.end = batch.end.offset;
   active.file.bytes = std::max(active.file.bytes, active.end);
+  end_writer_.Advance(active.end);
   const bool freed = segments_.Release(batch.first_live);
   if (freed && retry_ != 0) executor_->Cancel(std::exchange(retry_, 0));
   if (freed) PrepareNext();
@@ -537,22 +551,19 @@ void RaftLogImpl::Begin(LogFile first, std::string seal, std::vector<LogFile> fr
                         Done done) {
   segments_.Begin(std::move(first), next_generation_++);
   const LogPosition end{segments_.active().generation, seal.size()};
-  std::vector<std::string> pieces;
-  pieces.push_back(std::move(seal));
-  segments_.active().file.file->Write(0, std::move(pieces), /*sync=*/true,
-                                      [this, end, free = std::move(free_once_sealed),
-                                       done = std::move(done)](absl::Status status) mutable {
-                                        if (!status.ok()) return done(std::move(status));
-                                        position_ = end;
-                                        segments_.active().end = end.offset;
-                                        for (LogFile& file : free) segments_.Free(std::move(file));
-                                        // A start uses a segment, like user bytes that fill one.
-                                        rewrite_credit_bytes_ =
-                                            kRewriteShare * options_.segment_bytes;
-                                        PrepareNext();
-                                        MaybeRewrite();
-                                        done(absl::OkStatus());
-                                      });
+  auto sealed = [this, end, free = std::move(free_once_sealed),
+                 done = std::move(done)](absl::Status status) mutable {
+    if (!status.ok()) return done(std::move(status));
+    position_ = end;
+    segments_.active().end = end.offset;
+    for (LogFile& file : free) segments_.Free(std::move(file));
+    // A start uses a segment, like user bytes that fill one.
+    rewrite_credit_bytes_ = kRewriteShare * options_.segment_bytes;
+    PrepareNext();
+    MaybeRewrite();
+    done(absl::OkStatus());
+  };
+  end_writer_.BeginSegment(segments_.active(), std::move(seal), std::move(sealed));
 }
 
 // --- Freeing the oldest segment ---
@@ -728,28 +739,55 @@ void RaftLogImpl::EndScrub(Done done) {
   });
 }
 
-// Owned by the callbacks that it waits for, so it ends with the disk.
-struct Opening {
-  std::unique_ptr<RaftLogImpl> log;
-  LogFile first;
-  std::string seal;
-  std::vector<LogFile> free_once_sealed;
-  absl::AnyInvocable<void(absl::StatusOr<std::unique_ptr<RaftLog>>)> done;
-
-  static void Begin(std::shared_ptr<Opening> opening) {
-    opening->log->Begin(std::move(opening->first), std::move(opening->seal),
-                        std::move(opening->free_once_sealed), [opening](absl::Status status) {
-                          if (!status.ok()) return opening->done(std::move(status));
-                          opening->done(std::move(opening->log));
-                        });
-  }
-};
-
 // The file to begin with: a free one, or a new one.
 std::string TakeFirstName(RecoveredLog& recovered) {
   std::optional<LogFile> free = TakeLargest(recovered.free);
   return free ? std::move(free->name) : SegmentName(recovered.next_number++);
 }
+
+// Owned by the callbacks that it waits for, so it ends with the disk.
+struct Opening : std::enable_shared_from_this<Opening> {
+  using Opened = absl::StatusOr<std::unique_ptr<DiskFile>>;
+  Disk* disk = nullptr;
+  Executor* executor = nullptr;
+  RaftLog::Options options;
+  absl::AnyInvocable<void(absl::StatusOr<std::unique_ptr<RaftLog>>)> done;
+  RecoveredLog recovered;
+  std::unique_ptr<DiskFile> end_file;
+  std::unique_ptr<RaftLogImpl> log;
+
+  // Before the segment, so that a disk without space for this file gets no further segment. Opening
+  // the segment syncs both names.
+  void OpenEnd() {
+    disk->Open(kLogEndFile, kLogAlignment, /*sync=*/false,
+               [self = shared_from_this()](Opened file) {
+                 if (!file.ok()) return self->done(file.status());
+                 self->end_file = *std::move(file);
+                 self->OpenFirst();
+               });
+  }
+
+  void OpenFirst() {
+    const std::string name = TakeFirstName(recovered);
+    disk->Open(name, options.segment_bytes, /*sync=*/true,
+               [self = shared_from_this(), name](Opened file) {
+                 if (!file.ok()) return self->done(file.status());
+                 self->Begin({name, *std::move(file), self->options.segment_bytes});
+               });
+  }
+
+  void Begin(LogFile first) {
+    std::string seal = std::move(recovered.seal);
+    std::vector<LogFile> free_once_sealed = std::move(recovered.free_once_sealed);
+    log = std::make_unique<RaftLogImpl>(disk, executor, options, std::move(recovered),
+                                        std::move(end_file));
+    log->Begin(std::move(first), std::move(seal), std::move(free_once_sealed),
+               [self = shared_from_this()](absl::Status status) {
+                 if (!status.ok()) return self->done(std::move(status));
+                 self->done(std::move(self->log));
+               });
+  }
+};
 
 }  // namespace
 
@@ -757,23 +795,16 @@ RaftLog::~RaftLog() = default;
 
 void RaftLog::Open(Disk* disk, Executor* executor, Options options, Applied applied,
                    absl::AnyInvocable<void(absl::StatusOr<std::unique_ptr<RaftLog>>)> done) {
+  auto opening = std::make_shared<Opening>();
+  opening->disk = disk;
+  opening->executor = executor;
+  opening->options = options;
+  opening->done = std::move(done);
   RecoverLog(disk, std::move(applied), options.progress,
-             [disk, executor, options,
-              done = std::move(done)](absl::StatusOr<RecoveredLog> recovered) mutable {
-               if (!recovered.ok()) return done(recovered.status());
-               auto opening = std::make_shared<Opening>();
-               opening->first = {TakeFirstName(*recovered), nullptr, options.segment_bytes};
-               opening->seal = std::move(recovered->seal);
-               opening->free_once_sealed = std::move(recovered->free_once_sealed);
-               opening->log =
-                   std::make_unique<RaftLogImpl>(disk, executor, options, *std::move(recovered));
-               opening->done = std::move(done);
-               disk->Open(opening->first.name, options.segment_bytes, /*sync=*/true,
-                          [opening](absl::StatusOr<std::unique_ptr<DiskFile>> file) {
-                            if (!file.ok()) return opening->done(file.status());
-                            opening->first.file = *std::move(file);
-                            Opening::Begin(opening);
-                          });
+             [opening](absl::StatusOr<RecoveredLog> recovered) {
+               if (!recovered.ok()) return opening->done(recovered.status());
+               opening->recovered = *std::move(recovered);
+               opening->OpenEnd();
              });
 }
 

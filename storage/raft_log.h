@@ -29,6 +29,9 @@ namespace fastpath::storage {
 // No group has an id from here on. The owner may keep notes under the next 2^28 ids: it writes each
 // as a hard state, and removes it like a group.
 inline constexpr raft::GroupId kNoteGroups = 0xe0000000;
+// Open writes this note when it cuts a torn tail, and the owner removes it. Never-change: its term
+// is the generation of the batch that was cut, and its commit is the offset.
+inline constexpr raft::GroupId kTornTailNote = kNoteGroups + 32;
 
 class RaftLog : public raft::LogStore {
  public:
@@ -53,8 +56,8 @@ class RaftLog : public raft::LogStore {
     // and syncs fewer (PostgreSQL's commit_delay and commit_siblings). 0: never.
     Micros pace_us = 1000;
     size_t busy_writes = 8;
-    // For the pace, and for the retries when the disk is full. Null: no pace, and
-    // retried at every Write.
+    // For the pace, the retries when the disk is full, and the recorded end (log_end.h). Null: no
+    // pace, retried at every Write, and only new segments are recorded.
     Clock* clock = nullptr;
     // If set, Open calls it before it reads the files, and after each piece of them.
     Progress progress = nullptr;
@@ -66,6 +69,7 @@ class RaftLog : public raft::LogStore {
     raft::LogWrite::Position start;       // The log begins after it.
     std::vector<raft::StoredRun> stored;  // Up to the applied index: left on disk, see Read.
     std::vector<raft::Entry> entries;     // After that.
+    bool end_in_doubt = false;            // The log has kTornTailNote.
     raft::Index last() const {
       if (!entries.empty()) return entries.back().index;
       return stored.empty() ? start.index : stored.back().last;

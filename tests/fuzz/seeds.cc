@@ -485,6 +485,7 @@ void Logs() {
     harness.Kill();
     std::string input = Choice(3);
     for (const std::string& name : harness.device_->names()) {
+      if (name == storage::kLogEndFile) continue;
       const std::string& segment = harness.device_->contents(name);
       input += Choice(static_cast<int>(segment.size() / storage::kLogAlignment)) + segment;
     }

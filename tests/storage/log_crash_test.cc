@@ -194,7 +194,7 @@ struct Flip {
 };
 
 // Where a byte matters, by the format alone.
-enum class Place { kLog, kNewestBatch, kNothing };
+enum class Place { kLog, kNothing };
 
 class LogBytes {
  public:
@@ -208,11 +208,10 @@ class LogBytes {
     for (const LogVerdict::Part& part : verdict_.chain) {
       const SegmentScan& scan = scans_[part.scan];
       if (scan.name != flip.file) continue;
-      const bool newest = &part == &verdict_.chain.back();
       for (const BatchHeader& batch : scan.batches) {
         const uint64_t end = batch.offset + kBatchHeaderBytes + batch.body_bytes;
         if (flip.offset < batch.offset || flip.offset >= end || batch.end() > part.end) continue;
-        return newest && batch.end() == scan.end() ? Place::kNewestBatch : Place::kLog;
+        return Place::kLog;
       }
     }
     return Place::kNothing;
@@ -223,11 +222,10 @@ class LogBytes {
   LogVerdict verdict_;
 };
 
-TEST(LogCorruption, EveryFlippedByteIsFoundOrWasNeverAcknowledgedAlone) {
+TEST(LogCorruption, EveryFlippedByteOfAnIdleLogIsFound) {
   LogHarness written(11);
   ASSERT_TRUE(written.Open()->ok());
   RunWorkload(written, 11);
-  Model before_last = written.acked_;
   written.Write({.group = 1, .hard_state = raft::HardState{50, 1, 0}});
   written.Run();
   ASSERT_TRUE(written.unacked_.empty());
@@ -253,15 +251,12 @@ TEST(LogCorruption, EveryFlippedByteIsFoundOrWasNeverAcknowledgedAlone) {
         }
         continue;
       }
-      // A single flip in the last batch cannot be told from a torn write of it.
       ASSERT_TRUE(opened->ok()) << when << ": " << *opened;
       const auto recovered = harness.log_->TakeRecovered();
-      ASSERT_EQ(Difference(place == Place::kNothing ? written.acked_ : before_last, recovered), "")
-          << when;
+      ASSERT_EQ(Difference(written.acked_, recovered), "") << when;
     }
   }
   EXPECT_GT(seen[Place::kLog], 500);
-  EXPECT_GT(seen[Place::kNewestBatch], 3);
   EXPECT_GT(seen[Place::kNothing], 100);
 }
 

@@ -129,7 +129,9 @@ class LogHarness {
     std::optional<absl::Status> status;
     RaftLog::Open(disk_.get(), executor_.get(), options_, SomeApplied(), [&](auto log) {
       status = log.status();
-      if (log.ok()) log_ = *std::move(log);
+      if (!log.ok()) return;
+      log_ = *std::move(log);
+      notes_ = log_->TakeNotes();
     });
     loop_.RunFor(60'000'000);  // On a full disk it is never idle.
     return status;
@@ -217,6 +219,7 @@ class LogHarness {
   std::unique_ptr<testing::SimExecutor> executor_;
   std::unique_ptr<Disk> disk_;
   std::unique_ptr<RaftLog> log_;
+  RaftLog::Notes notes_;                // As the last Open found them.
   Model acked_;                         // Every acknowledged write.
   Model latest_;                        // And every one asked for.
   std::deque<raft::LogWrite> unacked_;  // Asked for, in order, not acknowledged.

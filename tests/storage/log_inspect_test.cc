@@ -76,7 +76,8 @@ TEST_F(LogInspectTest, ABatchThatIsNotWholeIsATornTail) {
   for (int i = 0; i < 30; ++i) {
     const raft::Index next = harness_.latest_[1].last() + 1;
     harness_.device_->FreezeAfter(1);
-    harness_.Write({.group = 1, .entries = {MakeEntry(9, next, std::string(3000, 'x'))}});
+    const std::string payload(3000, static_cast<char>('A' + i));  // Unlike a reused file's bytes.
+    harness_.Write({.group = 1, .entries = {MakeEntry(9, next, payload)}});
     harness_.loop_.RunFor(100'000);
     harness_.PowerCut(SimDisk::Unsynced::kTorn);
     const LogInspection log = Inspect();
@@ -109,6 +110,15 @@ TEST_F(LogInspectTest, OfADamagedLogTheRestIsShown) {
   harness_.Kill();
   const LogInspection log = Inspect();
   EXPECT_TRUE(absl::IsDataLoss(log.damage)) << log.damage;
+  EXPECT_FALSE(log.groups.empty()) << "older segments can be read";
+}
+
+TEST_F(LogInspectTest, AMissingNewestSegmentIsDamage) {
+  harness_.Kill();
+  const std::string name = Newest(Inspect()).name;
+  harness_.device_->Replace(name, std::nullopt);
+  const LogInspection log = Inspect();
+  EXPECT_THAT(log.damage.ToString(), HasSubstr(name + ", is missing"));
   EXPECT_FALSE(log.groups.empty()) << "older segments can be read";
 }
 

@@ -11,6 +11,8 @@ namespace {
 
 constexpr uint64_t kSegment = 16384;
 
+constexpr uint64_t kEndFileBytes = kLogAlignment;
+
 void WriteEntry(LogHarness& harness, raft::GroupId group, size_t bytes) {
   const raft::Index next = harness.latest_[group].last() + 1;
   harness.Write({.group = group, .entries = {MakeEntry(1, next, std::string(bytes, 'x'))}});
@@ -21,7 +23,7 @@ class FullDisk : public ::testing::Test {
  protected:
   void SetUp() override {
     ASSERT_TRUE(harness_.Open()->ok());
-    harness_.device_->set_capacity_bytes(2 * kSegment);
+    harness_.device_->set_capacity_bytes(2 * kSegment + kEndFileBytes);
     harness_.loop_.RunFor(1'000'000);
   }
   // All acknowledged entries of the group.
@@ -74,7 +76,7 @@ TEST_F(FullDisk, ACopyLargerThanASegmentIsHeldUntilItsFileCanGrow) {
   for (uint64_t segments = 8; segments <= 16; ++segments) {
     LogHarness harness(1);
     ASSERT_TRUE(harness.Open()->ok());
-    harness.device_->set_capacity_bytes(segments * kSegment);
+    harness.device_->set_capacity_bytes(segments * kSegment + kEndFileBytes);
     WriteEntry(harness, 2, kSegment * 7 / 2);
     for (int i = 0; i < 100 && harness.unacked_.size() < 2; ++i) {
       WriteEntry(harness, 1, 3000);
@@ -104,7 +106,7 @@ TEST_F(FullDisk, TruncationAloneMakesSpace) {
 
 // Copies of the oldest segment's live entries wait for room; then these entries are truncated.
 TEST_F(FullDisk, TruncationMakesSpaceAlsoWhereACopyWaitsForIt) {
-  harness_.device_->set_capacity_bytes(5 * kSegment);
+  harness_.device_->set_capacity_bytes(5 * kSegment + kEndFileBytes);
   for (int i = 0; i < 3; ++i) WriteEntry(harness_, 2, 3000);
   harness_.loop_.RunFor(1'000'000);
   FillUp();
@@ -139,7 +141,7 @@ TEST_F(FullDisk, ManyGroupsDoNotKeepADeadSegment) {
 
 // While a copy waits for room, most of its entries are truncated.
 TEST_F(FullDisk, ACopyThatWaitsIsMadeAnewWhenMostOfItWasCut) {
-  harness_.device_->set_capacity_bytes(5 * kSegment);
+  harness_.device_->set_capacity_bytes(5 * kSegment + kEndFileBytes);
   WriteEntry(harness_, 2, 100);
   for (int i = 0; i < 4; ++i) WriteEntry(harness_, 3, 3000);
   harness_.loop_.RunFor(1'000'000);
@@ -158,7 +160,7 @@ TEST_F(FullDisk, ACopyThatWaitsIsMadeAnewWhenMostOfItWasCut) {
 
 // A short log is not copied where there is space.
 TEST_F(FullDisk, AnIdleGroupDoesNotKeepALogFullWhoseRestIsDead) {
-  harness_.device_->set_capacity_bytes(4 * kSegment);
+  harness_.device_->set_capacity_bytes(4 * kSegment + kEndFileBytes);
   WriteEntry(harness_, 2, 100);
   for (int i = 0; i < 100; ++i) {
     WriteEntry(harness_, 1, 1000);
@@ -202,9 +204,9 @@ TEST(FullDiskAtTheStart, BeginsInTheSpareThatIsFilled) {
     harness.Run();
   }
   const std::vector<std::string> names = harness.device_->names();
-  ASSERT_EQ(names.size(), 3u);
-  ASSERT_EQ(harness.device_->contents(names[0]).size(), options.segment_bytes);
-  ASSERT_LT(harness.device_->contents(names[2]).size(), options.segment_bytes);
+  ASSERT_EQ(names.size(), 4u);  // The first is END.
+  ASSERT_EQ(harness.device_->contents(names[1]).size(), options.segment_bytes);
+  ASSERT_LT(harness.device_->contents(names[3]).size(), options.segment_bytes);
   harness.device_->set_capacity_bytes(harness.device_->used_bytes());
   harness.OpenAndCheck("on a full disk");
 }
@@ -225,7 +227,7 @@ void ExpectTheLogTakesTwoOf(uint64_t segments) {
   }
   ASSERT_TRUE(harness.log_->full());
   harness.loop_.RunFor(10'000'000);
-  EXPECT_EQ(harness.device_->used_bytes(), 2 * options.segment_bytes);
+  EXPECT_EQ(harness.device_->used_bytes(), 2 * options.segment_bytes + kEndFileBytes);
   harness.device_->set_capacity_bytes(UINT64_MAX);
   harness.loop_.RunFor(10'000'000);
   EXPECT_FALSE(harness.log_->full());
@@ -245,7 +247,7 @@ TEST(FullDiskShared, ADiskThatHasLessThanItSaysIsNotFilledAgainAtOnce) {
   WriteEntry(harness, 1, 300'000);  // The next segment is to be ahead of it.
   harness.loop_.RunFor(4'000'000);
   EXPECT_TRUE(harness.log_->full());
-  EXPECT_EQ(harness.device_->used_bytes(), options.segment_bytes);
+  EXPECT_EQ(harness.device_->used_bytes(), options.segment_bytes + kEndFileBytes);
   EXPECT_TRUE(harness.unacked_.empty());
   harness.loop_.RunFor(2'000'000);
   EXPECT_FALSE(harness.log_->full());
@@ -356,15 +358,15 @@ TEST(LogStart, ReadsEveryFileOnceAndTellsHowFarItIs) {
   ASSERT_TRUE(harness.Open()->ok());
   for (int i = 0; i < 60; ++i) WriteEntry(harness, 1, 100'000);
   harness.Run();
-  const uint64_t bytes = harness.device_->used_bytes();
-  const size_t files = harness.device_->names().size();
+  const uint64_t bytes = harness.device_->used_bytes() - kEndFileBytes;
+  const size_t files = harness.device_->names().size() - 1;
   std::vector<uint64_t> told;
   harness.options_.progress = [&](uint64_t read, uint64_t total) {
     EXPECT_EQ(total, bytes);
     told.push_back(read);
   };
   harness.OpenAndCheck("with a long log");
-  EXPECT_EQ(harness.device_->read_bytes(), bytes + files * kBatchHeaderBytes);
+  EXPECT_EQ(harness.device_->read_bytes(), bytes + files * kBatchHeaderBytes + kEndFileBytes);
   ASSERT_GT(told.size(), files + 1);
   EXPECT_TRUE(std::is_sorted(told.begin(), told.end()));
   EXPECT_EQ(told.front(), 0u);
@@ -427,7 +429,7 @@ TEST(LogShrink, LeavesTwoFilesAndThenWritesNothing) {
   WriteLongAndCut(harness);
   harness.log_->Shrink();
   harness.Run();
-  EXPECT_EQ(harness.device_->used_bytes(), 2 * kSegment);
+  EXPECT_EQ(harness.device_->used_bytes(), 2 * kSegment + kEndFileBytes);
   const uint64_t steps = harness.device_->steps();
   harness.log_->Shrink();
   harness.Run();

@@ -31,6 +31,8 @@ class SimDiskFile : public DiskFile {
     device_->Submit(session_, [device = device_, file = file_, offset, bytes,
                                done = std::move(done)]() mutable {
       if (device->frozen()) return;
+      if (auto fault = SimDisk::TakeFault(device->read_faults_, device->reads_++))
+        return done(*fault);
       const uint64_t from = std::min<uint64_t>(offset, file->cached.size());
       std::string read = file->cached.substr(from, bytes);
       device->read_bytes_ += read.size();
@@ -258,6 +260,15 @@ void SimDisk::FlipBits(const std::string& name, uint64_t offset, uint8_t mask) {
   file.cached[offset] = static_cast<char>(file.cached[offset] ^ mask);
   if (offset < file.durable.size()) {
     file.durable[offset] = static_cast<char>(file.durable[offset] ^ mask);
+  }
+}
+
+void SimDisk::Replace(const std::string& name, const std::optional<std::string>& bytes) {
+  if (bytes) {
+    *names_.at(name) = {.cached = *bytes, .durable = *bytes};
+  } else {
+    names_.erase(name);
+    SyncNames();
   }
 }
 

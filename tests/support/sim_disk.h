@@ -50,12 +50,15 @@ class SimDisk {
   // --- Faults. Counted from now, in the order of execution; 0 is the next. ---
   void FailWrite(uint64_t nth, absl::Status status) { write_faults_[writes_ + nth] = status; }
   void FailSync(uint64_t nth, absl::Status status) { sync_faults_[syncs_ + nth] = status; }
+  void FailRead(uint64_t nth, absl::Status status) { read_faults_[reads_ + nth] = status; }
   // Limit for all files together; writes and allocations beyond fail with ResourceExhausted.
   void set_capacity_bytes(uint64_t bytes) { capacity_bytes_ = bytes; }
   // Each operation takes a time in [low, high].
   void set_latency(Micros low, Micros high) { latency_ = {low, high}; }
   // On the device and in the cache. The file must be that long.
   void FlipBits(const std::string& name, uint64_t offset, uint8_t mask);
+  // Damage at rest: the file has other bytes, or is gone.
+  void Replace(const std::string& name, const std::optional<std::string>& bytes);
   // After `steps` more steps (each write, each sync and each change of a name is
   // one) nothing more happens and nothing is answered, until PowerCut or Attach.
   void FreezeAfter(uint64_t steps) { freeze_at_ = steps_ + steps; }
@@ -110,8 +113,8 @@ class SimDisk {
   Names durable_names_;
   std::vector<absl::AnyInvocable<void(Names&)>> unsynced_names_;
   std::shared_ptr<Session> session_;
-  std::map<uint64_t, absl::Status> write_faults_, sync_faults_;
-  uint64_t writes_ = 0, syncs_ = 0, steps_ = 0, read_bytes_ = 0;
+  std::map<uint64_t, absl::Status> write_faults_, sync_faults_, read_faults_;
+  uint64_t writes_ = 0, syncs_ = 0, reads_ = 0, steps_ = 0, read_bytes_ = 0;
   std::optional<uint64_t> freeze_at_;
   uint64_t capacity_bytes_ = UINT64_MAX;
   std::pair<Micros, Micros> latency_{0, 0};
