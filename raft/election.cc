@@ -80,6 +80,7 @@ void Raft::Impl::BecomeLeader() {
   leader_ = options.id;
   leader_node_ = options.node;
   votes_.clear();
+  doubt_.reset();
   // Progress, rounds and the lease start from nothing. Other leaders may have changed the
   // followers' logs since this replica last led.
   followers_.clear();
@@ -126,6 +127,7 @@ void Raft::Impl::StartPreVote() {
 // Starts the next term as a candidate (3.4). `force` is true only if the leader asked for this
 // election. A lone voter is the leader when the call returns.
 void Raft::Impl::StartElection(bool force) {
+  if (!force) NoteVoteFor(own_end());
   BecomeFollower(term_ + 1, 0, 0);
   role_ = Role::kCandidate;
   vote_ = options.id;
@@ -171,8 +173,9 @@ void Raft::Impl::DecideElection() {
   });
   if (tally == Tally::kLost) BecomeFollower(term_, 0, 0);
   if (tally != Tally::kWon) return;
-  if (role_ == Role::kPreCandidate) return StartElection(false);
-  BecomeLeader();
+  if (role_ != Role::kPreCandidate) return BecomeLeader();
+  // A replica in doubt asks for pre-votes too, since others in doubt wait to see its log.
+  if (!DoubtForbids(own_end())) StartElection(false);
 }
 
 // --- voting
@@ -190,6 +193,8 @@ bool Raft::Impl::ReachesOwed(Term term, Index index) const {
 // tail.
 bool Raft::Impl::UpToDate(const Message& message) const {
   if (!ReachesOwed(message.log_term, message.index)) return false;
+  // A leader forces an election only for a candidate that has its whole log.
+  if (!message.force && DoubtForbids({message.log_term, message.index})) return false;
   return message.log_term > log_.last_term() ||
          (message.log_term == log_.last_term() && message.index >= log_.last_index());
 }
@@ -224,6 +229,7 @@ void Raft::Impl::OnVote(const Message& message) {
   // The same candidate gets the vote again, since the first answer may have been lost.
   reply.reject = VotesWithheld() || !(vote_ == message.from || free) || !UpToDate(message);
   if (!reply.reject) {
+    if (!message.force) NoteVoteFor({message.log_term, message.index});
     vote_ = message.from;
     ResetElectionTimer();
   }

@@ -74,6 +74,7 @@ Raft::Impl::Impl(Options options_in, InitialState initial, Micros now)
   for (Index index = applied_ + 1; index <= log_.last_index(); ++index) {
     unapplied_bytes_ += log_.At(index).payload->size();
   }
+  if (initial.end_in_doubt) doubt_ = Doubt{.until = now + options.doubt_timeout};
   Evict();
   ResetElectionTimer();
   // A restarted replica may not campaign while it withholds votes, so its timer starts after that.
@@ -146,8 +147,10 @@ void Raft::Impl::Step(Message message) {
   // A pre-vote shows that its sender misses this quiet leader. The leader resumes its heartbeats
   // before other members conclude that it is gone.
   if (quiet_ && role_ == Role::kLeader && message.type == MessageType::kPreVote) Wake(false);
+  if (doubt_) NoteVoter(message);
   if (message.term != term_ && !StepTerm(message)) return;
   Dispatch(message);
+  if (doubt_) NoteLeader(message);
 }
 
 // Handles a message of another term (3.3). A later term makes this replica a follower in that term,
@@ -443,6 +446,8 @@ bool Raft::HasOutput() const { return impl_->HasOutput(); }
 Output Raft::Take() { return impl_->Take(); }
 
 bool Raft::quiet() const { return impl_->quiet_; }
+bool Raft::in_doubt() const { return impl_->doubt_.has_value(); }
+bool Raft::voted_in_doubt() const { return impl_->voted_in_doubt_; }
 Role Raft::role() const { return impl_->role_; }
 Term Raft::term() const { return impl_->term_; }
 HardState Raft::hard_state() const { return {impl_->term_, impl_->vote_, impl_->commit_}; }

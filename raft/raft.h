@@ -41,6 +41,7 @@ struct Options {
   // A quiet leader repeats its Quiet message this often. A quiet follower wakes
   // after two and a half intervals without one.
   Micros quiet_repeat = 10'000'000;
+  Micros doubt_timeout = 30'000'000;     // See InitialState::end_in_doubt.
   size_t append_limit_bytes = 1u << 20;  // Limits the entries of one append.
   size_t inflight_limit = 64;            // Limits the unanswered appends per follower.
   size_t inflight_limit_bytes = 8u << 20;
@@ -90,6 +91,10 @@ struct InitialState {
   // its own.
   Index owed_index = 0;
   Term owed_term = 0;
+  // The log's last write was cut, and may have been acknowledged. For Options::doubt_timeout, the
+  // replica then votes only for a log that is behind no voter's, also as a candidate. This ends
+  // earlier when a leader has sent it all committed entries.
+  bool end_in_doubt = false;
 };
 
 // A strong read may be served once applied >= index; ids come from Read().
@@ -248,6 +253,9 @@ class Raft {
   bool quiet() const;              // A quiet replica runs no heartbeat or election timer.
   bool committed_in_term() const;  // Whether an entry of this term is committed.
   bool disk_stalled() const;  // A sync has been under way for longer than any election timeout.
+  bool in_doubt() const;      // It began with `end_in_doubt`, and no leader has ended that yet.
+  // It has voted in doubt for a log that may lack a committed entry. This stays true.
+  bool voted_in_doubt() const;
   // Whether the message proves that this replica has lost entries that it acknowledged. It must
   // then get no more events (raft/DESIGN.md "A replica that has forgotten").
   bool ProvesLoss(const Message& message) const;

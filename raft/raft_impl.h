@@ -5,6 +5,7 @@
 //   reads.cc        rounds, ReadIndex, leases, check-quorum
 //   membership.cc   configurations
 //   quiet.cc        idle groups
+//   doubt.cc        a log that may have lost its last write
 //
 // Events only change state. Take() collects the work that follows, so that one batch of events
 // makes one append per follower, one write and one round.
@@ -15,6 +16,8 @@
 #pragma once
 
 #include <deque>
+#include <map>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -89,6 +92,15 @@ struct Raft::Impl {
   void ContinueTransfer();  // Sends TimeoutNow once the target holds everything.
   void SendTimeoutNow(ReplicaId target);
   void AbortTransfer();
+
+  // --- doubt.cc. The first three require `doubt_`.
+  using LogEnd = std::pair<Term, Index>;  // Ordered as elections order logs.
+  void NoteVoter(const Message& message);
+  void NoteLeader(const Message& message);
+  bool BehindNoVoter(LogEnd end) const;
+  bool DoubtForbids(LogEnd candidate) const;
+  void NoteVoteFor(LogEnd candidate);
+  LogEnd own_end() const { return {log_.last_term(), log_.last_index()}; }
 
   // --- replication.cc
   absl::StatusOr<Index> Propose(Payload payload);
@@ -197,6 +209,13 @@ struct Raft::Impl {
   // A minimum election timeout after a leader was last heard. Before this time the replica grants
   // only forced votes. A new term does not reset it.
   Micros lease_promised_until_;
+  struct Doubt {
+    Micros until = 0;                    // From then on the replica votes as usual.
+    std::map<ReplicaId, LogEnd> voters;  // Their logs end at most there.
+    Index needed = 0;  // The first commit index that a leader has shown; 0: none yet.
+  };
+  std::optional<Doubt> doubt_;  // See InitialState::end_in_doubt.
+  bool voted_in_doubt_ = false;
   // The answers to the current pre-vote or election, one per replica. True means granted.
   std::vector<std::pair<ReplicaId, bool>> votes_;
   // While this is true, only `quiet_deadline_` runs. Promises made earlier stay valid, and a

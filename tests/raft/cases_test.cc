@@ -1000,6 +1000,62 @@ TEST_F(Cases, AFollowerThatLostAcknowledgedEntriesGetsThemAgain) {
   EXPECT_EQ(Leader(), 1u);
 }
 
+TEST_F(Cases, DoubtEndsWithTheLostEntriesAndNotWithTheLeadersFirstMessage) {
+  Make(3, {1, 2, 3});
+  Elect(1);
+  cluster->Crash(3, 0);
+  ASSERT_TRUE(cluster->Propose(1, "precious").ok());
+  Settle();
+  cluster->Crash(2, 0);
+  cluster->CutTail(2, 1);
+  cluster->Start(2);
+  cluster->admit = [](const Message& m) { return m.entries.empty(); };
+  ASSERT_TRUE(cluster->Propose(1, "next").ok());
+  Run(3'000'000);
+  EXPECT_TRUE(raft(2).in_doubt());
+  cluster->admit = [](const Message&) { return true; };
+  Run(4'000'000);
+  EXPECT_FALSE(raft(2).in_doubt());
+  EXPECT_FALSE(raft(2).voted_in_doubt());
+  EXPECT_EQ(raft(2).commit(), raft(1).last_index());
+}
+
+TEST_F(Cases, ATornTailThatLostNothingDelaysNoFailover) {
+  Make(3, {1, 2, 3});
+  Elect(1);
+  Run(500'000);
+  cluster->Crash(2, 0);
+  cluster->CutTail(2, 0);
+  cluster->Start(2);
+  Run(200'000);
+  cluster->Crash(1, 0);
+  Run(4'000'000);
+  EXPECT_NE(Leader(), 0u);
+  EXPECT_FALSE(raft(2).voted_in_doubt());
+}
+
+TEST_F(Cases, PreVotesOfAllVotersLetAReplicaInDoubtLead) {
+  Make(3, {1, 2, 3});
+  Elect(1);
+  cluster->Crash(1, 0);
+  cluster->CutTail(1, 0);
+  cluster->Start(1);
+  Wait(2'000'000);
+  Elect(1);
+  EXPECT_FALSE(raft(1).voted_in_doubt());
+}
+
+TEST_F(Cases, ALoneVoterInDoubtLeadsAtOnceAndSaysSo) {
+  Make(1, {1});
+  Elect(1);
+  cluster->Crash(1, 0);
+  cluster->CutTail(1, 0);
+  cluster->Start(1);
+  Elect(1);
+  EXPECT_TRUE(raft(1).voted_in_doubt());
+  EXPECT_FALSE(raft(1).in_doubt());
+}
+
 TEST_F(Cases, ARebuiltReplicaVotesOnlyForALogWithAllThatItOwes) {
   Make(1, {1});
   const auto grants = [](Term log_term, Index index) {

@@ -1,8 +1,8 @@
 // The core under everything at once: drops, duplicates, reordering, one-way
 // partitions, pauses, crashes that lose what was not synced, slow disks,
 // membership changes, transfers, snapshots, reads and leases, groups that go
-// quiet and are woken for no reason, on clocks that drift within the bound. Every
-// safety property is checked as things happen.
+// quiet and are woken for no reason, logs that lose their end, on clocks that drift within the
+// bound. Every safety property is checked as things happen.
 //
 //   FASTPATH_SEED=n    one seed, for replay     FASTPATH_SEEDS=n   seeds to run
 //   FASTPATH_STEPS=n   steps a seed             FASTPATH_TRACE=1   say everything
@@ -205,6 +205,8 @@ class World {
     for (ReplicaId id = 1; id <= voters; ++id) {
       setup.initial.voters.push_back({id, static_cast<NodeId>(id)});
     }
+    // Fixed voters never need the timeout. Without it, a log can safely lose its end.
+    setup.options.doubt_timeout = climate == Climate::kMixed ? 2'000'000 : 3'600'000'000;
     if (dice.Percent(50)) setup.bootstrap = {1, 1, {}};
     // Small limits, so that windows fill, entries are evicted and batches split.
     const size_t appends[] = {1, 1, 200, 4096};
@@ -345,7 +347,22 @@ class World {
     if (dice_.Permille(leads ? weather_.leader_crash_permille : 0) ||
         dice_.Permille(weather_.crash_permille)) {
       cluster_.Crash(id, dice_.Below(3));
+      if (dice_.Percent(10)) cluster_.CutTail(id, 0);
+    } else if (climate_ != Climate::kMixed && dice_.Permille(2)) {
+      Blackout(id);
     }
+  }
+
+  // All lose their power. One log loses durable entries too, unless another has not regained its.
+  void Blackout(ReplicaId victim) {
+    bool damaged = false;
+    for (ReplicaId id = 1; id <= cluster_.size(); ++id) {
+      if (cluster_.alive(id)) cluster_.Crash(id, dice_.Below(3));
+      damaged = damaged || (cluster_.node(id).forgot && cluster_.node(id).end_in_doubt);
+      if (dice_.Percent(20)) cluster_.CutTail(id, 0);
+    }
+    cluster_.network.clear();
+    if (!damaged) cluster_.CutTail(victim, 1 + dice_.Below(8));
   }
 
   Dice dice_;

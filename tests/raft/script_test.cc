@@ -210,7 +210,11 @@ class Script {
     Say(absl::StrCat("applied ", cluster_->node(Id()).state.meta.index));
   }
   void Crash() { cluster_->Crash(Id(), words_.size() > 2 ? Id(2) : 0); }
-  void Restart() { cluster_->Start(Id()); }
+  // restart N [cut=ENTRIES]: with a torn tail, which had so many durable entries.
+  void Restart() {
+    if (named_.contains("cut")) cluster_->CutTail(Id(), std::stoull(named_["cut"]));
+    cluster_->Start(Id());
+  }
   void Pause() { cluster_->node(Id()).paused = true; }
   void Resume() { cluster_->node(Id()).paused = false; }
   void Persist() { cluster_->Persist(Id()); }
@@ -239,7 +243,9 @@ class Script {
       const Raft& r = *cluster_->node(id).raft;
       Say(absl::StrCat(id, " ", RoleName(r.role()), " t", r.term(), " leader ", r.leader(),
                        " last ", r.last_index(), " commit ", r.commit(), " applied ", r.applied(),
-                       " ", Describe(r.configuration()), r.quiet() ? " quiet" : ""));
+                       " ", Describe(r.configuration()), r.quiet() ? " quiet" : "",
+                       r.in_doubt() ? " in doubt" : "",
+                       r.voted_in_doubt() ? " voted in doubt" : ""));
     }
   }
   void Network() {

@@ -80,6 +80,7 @@ void SimCluster::Start(ReplicaId id) {
   initial.snapshot = {n.start_index, n.start_term, applied.configuration};
   initial.entries = n.log;
   initial.applied = applied.index;
+  initial.end_in_doubt = n.end_in_doubt;
   if (setup_.seed % 2 == 0) LeaveAppliedInStore(initial);
   n.ever_started = true;
   n.state = n.engine;
@@ -98,6 +99,7 @@ void SimCluster::Crash(ReplicaId id, size_t writes_that_reached_disk) {
   }
   Trace(n, "crashes");
   ++counts.crashes;
+  n.end_in_doubt = n.raft->in_doubt();
   n.raft.reset();
   n.writes.clear();
   n.to_apply.clear();
@@ -106,6 +108,16 @@ void SimCluster::Crash(ReplicaId id, size_t writes_that_reached_disk) {
   n.reads.clear();
   n.incoming.reset();
   n.paused = false;
+}
+
+void SimCluster::CutTail(ReplicaId id, size_t entries) {
+  SimNode& n = node(id);
+  n.end_in_doubt = true;
+  for (; entries > 0 && !n.log.empty() && n.disk_last() > n.engine.meta.index; --entries) {
+    n.log.pop_back();
+    n.hard_state.commit = std::min(n.hard_state.commit, n.disk_last());
+    n.forgot = true;
+  }
 }
 
 // --- events

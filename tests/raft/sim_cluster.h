@@ -81,6 +81,7 @@ struct SimNode {
   SimSnapshot engine;      // The persisted image of the state machine.
   bool ever_started = false;
   bool forgot = false;  // A test has taken entries from its disk.
+  bool end_in_doubt = false;
 
   // In memory; gone after a crash.
   std::unique_ptr<Raft> raft;
@@ -148,6 +149,8 @@ class SimCluster {
 
   void Start(ReplicaId id);
   void Crash(ReplicaId id, size_t writes_that_reached_disk);
+  // Its next start finds a torn tail, which had up to `entries` durable entries. It must be down.
+  void CutTail(ReplicaId id, size_t entries);
   void Tick(ReplicaId id);
   void Deliver(size_t position, bool keep);
   absl::StatusOr<Index> Propose(ReplicaId id, std::string payload);
