@@ -10,6 +10,7 @@
 #include "node/access/key_store.h"
 #include "node/cluster/data_wait.h"
 #include "node/cluster/old_layout.h"
+#include "node/cluster/torn_tail_watch.h"
 #include "node/deliveries/index_waits.h"
 #include "node/regions/comparisons.h"
 #include "node/regions/hazard_watch.h"
@@ -227,6 +228,7 @@ void Node::Build(const storage::RaftLog::Notes& notes) {
   standing_ = std::make_unique<Standing>(env, shard_.get(), directory_.get(), callbacks_.stopped);
   rebuilder_ = std::make_unique<Rebuilder>(env, shard_.get(), directory_.get(), marks_.get(), notes,
                                            [this](absl::Status why) { Fail(std::move(why)); });
+  torn_tail_ = std::make_unique<TornTailWatch>(env, shard_.get(), notes);
   lag_watch_ = std::make_unique<LagWatch>(ports_.clock, shard_.get());
   Random* secrets = ports_.secrets != nullptr ? ports_.secrets : ports_.random;
   keys_ = std::make_unique<KeyStore>(env, shard_.get(), [this] {
@@ -297,6 +299,7 @@ void Node::Describe(api::StatusResult& status) const {
   RegionMembers& regions = tables_->regions();
   timekeeper_->Describe(status);
   rebuilder_->Describe(status);
+  torn_tail_->Describe(status);
   lag_watch_->Describe(status);
   deliveries_->Describe(status);
   standing_->Describe(status);
@@ -526,6 +529,7 @@ void Node::AddJobs(Jobs& jobs) {
   jobs.OnTick(Pace::kQuick, [this] { budgets_->Follow(directory_->Base(), keys_->keyring()); });
   jobs.Add(reporter_.get(), Pace::kQuick);
   jobs.Add(rebuilder_.get(), Pace::kQuick);
+  jobs.Add(torn_tail_.get(), Pace::kQuick);
   jobs.Add(health_.get(), Pace::kQuick);
   jobs.Add(transport_.get());
   jobs.OnTick(Pace::kSlow, [this] { space_->Tick(transport_->full_disks() > 0); });

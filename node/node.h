@@ -58,6 +58,7 @@ class Keys;
 namespace fastpath::node {
 
 class DataWait;
+class TornTailWatch;
 
 struct Ports {
   Clock* clock = nullptr;
@@ -227,6 +228,7 @@ class Node {
   std::unique_ptr<Standing> standing_;
   std::unique_ptr<Health> health_;
   std::unique_ptr<Rebuilder> rebuilder_;
+  std::unique_ptr<TornTailWatch> torn_tail_;
   std::unique_ptr<LagWatch> lag_watch_;
   std::unique_ptr<KeyStore> keys_;
   std::unique_ptr<KeyAdmin> key_admin_;

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "node/debug/debug.h"
 #include "storage/applied_rows.h"
 
@@ -70,6 +71,13 @@ absl::StatusOr<std::vector<GroupState>> LoadGroups(StoreReader& store, storage::
   absl::StatusOr<storage::LogInspection> log = store.InspectLog();
   if (!log.ok()) return log.status();
   if (!log->damage.ok()) return log->damage;
+  if (!groups.empty() && log->empty()) {
+    PrintDamage("the log is missing, so writes that the engine had not stored yet are lost");
+  } else if (log->torn_tail) {
+    PrintDamage(absl::StrCat(*log->torn_tail,
+                             ", and is left out. A power cut leaves such a batch; "
+                             "otherwise it may have had acknowledged writes"));
+  }
   for (size_t i = 0; i < groups.size(); ++i) {
     GroupState& group = groups[i];
     const auto found = log->groups.find(group.group);

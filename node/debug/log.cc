@@ -121,6 +121,9 @@ void PrintFindings(const LogInspection& log, bool json) {
 absl::StatusOr<int> ShowLog(StoppedStore& store, const Options& options) {
   absl::StatusOr<LogInspection> log = store.InspectLog();
   if (!log.ok()) return log.status();
+  if (log->empty()) {
+    log->damage.Update(absl::DataLossError("the log is missing: its folder has no batch"));
+  }
   if (options.group) {
     const auto found = log->groups.find(NumberOfId(*options.group));
     if (found == log->groups.end()) {

@@ -7,6 +7,7 @@
 // All this is kept in notes of the log (storage/raft_log.h). Never-change:
 //
 //   kRunNotes + 0..7      term: a run; vote: the position at its start; commit: the horizon
+//   kRunNotes + 32        the log's own storage::kTornTailNote
 //   kAsideNotes + 0..16   term: 1 if it warns; commit: 64 groups to rebuild, a bit for each
 //   kPeerNotes + node     term: that node's run; commit: its position
 //

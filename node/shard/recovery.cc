@@ -60,6 +60,7 @@ absl::StatusOr<raft::InitialState> Join(const AppliedRow& applied, storage::Raft
   raft::InitialState initial;
   initial.hard_state = log.hard_state;
   initial.applied = applied.index;
+  initial.end_in_doubt = log.end_in_doubt;
   discard = TermAt(log, applied.index) != applied.term;
   if (discard && applied.index < log.start.index) {
     return absl::DataLossError(absl::StrCat("the log starts after ", log.start.index,

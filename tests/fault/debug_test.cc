@@ -356,5 +356,18 @@ TEST_F(Debug, ADamagedLogIsShownAsFarAsItGoes) {
   EXPECT_THAT(result.output, HasSubstr("group 0: "));
 }
 
+TEST_F(Debug, AnEmptiedLogFolderIsDamage) {
+  StartAndFill(1);
+  if (HasFatalFailure()) return;
+  Stop(0);
+  const std::string log = cluster_->folder(0) + "/log";
+  fs::remove_all(log);
+  fs::create_directory(log);
+  const CommandResult result = Look(0, {"log"});
+  EXPECT_EQ(result.code, 1) << result.output;
+  EXPECT_THAT(result.output, HasSubstr("damage: the log is missing"));
+  EXPECT_THAT(Look(0, {"state", "--replay"}).output, HasSubstr("damage: the log is missing"));
+}
+
 }  // namespace
 }  // namespace fastpath::fault
