@@ -32,7 +32,7 @@ void LogEndWriter::BeginSegment(const Segment& segment, std::string batch, Done 
                              status.Update(*sized);
                              if (!status.ok()) return done(std::move(status));
                              durable_ = end;
-                             Record(std::move(done));
+                             Record(/*sync=*/true, std::move(done));
                            });
 }
 
@@ -44,9 +44,21 @@ void LogEndWriter::Advance(uint64_t offset) {
   Wait();
 }
 
+Micros LogEndWriter::WriteAt() const {
+  if (durable_.position == recorded_) return INT64_MAX;
+  return std::min(advanced_at_ + kIdle_us, behind_since_ + kBusy_us);
+}
+
+Micros LogEndWriter::SyncAt() const {
+  if (!unsynced_since_) return INT64_MAX;
+  return std::min(advanced_at_ + kIdleSync_us, *unsynced_since_ + kBusySync_us);
+}
+
 void LogEndWriter::Wait() {
-  if (timer_ != 0 || recording_ > 0 || durable_.position == recorded_) return;
-  timer_ = executor_->At(std::min(advanced_at_ + kIdle_us, behind_since_ + kBusy_us), [this] {
+  const Micros due = std::min(WriteAt(), SyncAt());
+  if (recording_ > 0 || due == INT64_MAX || (timer_ != 0 && timer_at_ <= due)) return;
+  if (timer_ != 0) executor_->Cancel(timer_);
+  timer_ = executor_->At(timer_at_ = due, [this] {
     timer_ = 0;
     RecordIfDue();
   });
@@ -54,15 +66,17 @@ void LogEndWriter::Wait() {
 
 void LogEndWriter::RecordIfDue() {
   const Micros now = clock_->Monotonic();
-  const bool due = now >= advanced_at_ + kIdle_us || now >= behind_since_ + kBusy_us;
-  if (!due || durable_.position == recorded_) return Wait();
-  Record([this](absl::Status status) { status.ok() ? Wait() : failed_(std::move(status)); });
+  const bool sync = now >= SyncAt();
+  if (!sync && now < WriteAt()) return Wait();
+  if (!unsynced_since_) unsynced_since_ = now;
+  Record(sync, [this](absl::Status status) { status.ok() ? Wait() : failed_(std::move(status)); });
 }
 
-void LogEndWriter::Record(Done done) {
+void LogEndWriter::Record(bool sync, Done done) {
   recorded_ = durable_.position;
+  if (sync) unsynced_since_.reset();
   ++recording_;
-  file_->Write(0, {EncodeRecordedEnd(durable_)}, /*sync=*/true,
+  file_->Write(0, {EncodeRecordedEnd(durable_)}, sync,
                [this, alive = std::weak_ptr<bool>(alive_),
                 done = std::move(done)](absl::Status status) mutable {
                  if (alive.expired()) return;

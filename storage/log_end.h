@@ -8,6 +8,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "storage/disk.h"
@@ -20,6 +21,10 @@ class LogEndWriter {
  public:
   static constexpr Micros kIdle_us = 100'000;    // A pause this long has the end recorded.
   static constexpr Micros kBusy_us = 1'000'000;  // Without pauses it is recorded this often.
+  // The same for syncing that record. The next batch would wait for the sync, so a pause must be
+  // longer than an election on a slow disk.
+  static constexpr Micros kIdleSync_us = 2'000'000;
+  static constexpr Micros kBusySync_us = 10'000'000;
 
   // Without a clock, only the first batch of each segment is recorded. `failed`: a later record
   // could not be written.
@@ -34,9 +39,11 @@ class LogEndWriter {
   void Advance(uint64_t offset);
 
  private:
+  Micros WriteAt() const;  // These two are INT64_MAX if nothing is pending.
+  Micros SyncAt() const;
   void Wait();
   void RecordIfDue();
-  void Record(Done done);
+  void Record(bool sync, Done done);
 
   Executor* const executor_;
   Clock* const clock_;
@@ -46,7 +53,9 @@ class LogEndWriter {
   LogPosition recorded_;  // By the last write that was begun.
   Micros advanced_at_ = 0;
   Micros behind_since_ = 0;
+  std::optional<Micros> unsynced_since_;
   TimerId timer_ = 0;
+  Micros timer_at_ = 0;
   size_t recording_ = 0;  // Writes under way.
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };

@@ -95,7 +95,7 @@ TEST_F(TornTail, ALoneNodeServesAtOnceAndWarnsForAnHour) {
 TEST_F(TornTail, TheSameDamageToAnIdleLogIsRefused) {
   Begin(1, 1);
   Write("key", "precious");
-  RunFor(kSecond);
+  RunFor(3 * kSecond);
   cluster().Kill(0, Death::kPower);
   Damage(0, "precious");
   cluster().Start(0);
