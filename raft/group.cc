@@ -47,10 +47,11 @@ struct Group::Impl : std::enable_shared_from_this<Group::Impl> {
   void ServeReads();
   void StartFetch(const Fetch& fetch);
   void Fail(absl::Status status);
-  bool BeginInstall(const SnapshotMeta& meta, std::function<void()> install_ready);
+  bool BeginInstall(const SnapshotMeta& meta, std::function<void()> install_ready, bool repairs);
   void MaybeInstallReady();
   void FinishInstall(const SnapshotMeta& meta);
   void OnReset(absl::Status status, const SnapshotMeta& meta);
+  void FinishRepair(const SnapshotMeta& meta);
   void AbortInstall();
   void Persisted(Index index, const CatchupLimits& limits);
   void CutThrough(Index cut);
@@ -79,6 +80,8 @@ struct Group::Impl : std::enable_shared_from_this<Group::Impl> {
   size_t to_apply_bytes = 0;
   bool apply_all = false;  // Gathering is suspended until `to_apply` is empty.
   bool applying = false;   // An Apply is under way.
+  bool apply_held = false;
+  bool stalled = false;
   bool in_apply_loop = false;
   // Granted reads wait here until their index is applied. They are served in order.
   std::deque<ReadGrant> reads;
@@ -210,7 +213,7 @@ void Group::Impl::StartApply() {
   // the stack does not grow with the backlog.
   if (in_apply_loop) return;
   in_apply_loop = true;
-  while (!applying && !installing && !failed && !Gathering()) {
+  while (!applying && !apply_held && !installing && !failed && !Gathering()) {
     applying = true;
     std::vector<Entry> batch = NextBatch();
     const Index last = batch.back().index;
@@ -273,8 +276,12 @@ void Group::Impl::Fail(absl::Status status) {
 
 // From here on the group drops all messages. Its log and commit index therefore stay as they are,
 // and the snapshot is still wanted when the owner has installed it.
-bool Group::Impl::BeginInstall(const SnapshotMeta& meta, std::function<void()> ready) {
-  if (failed || installing || !raft.WantsSnapshot(meta)) return false;
+bool Group::Impl::BeginInstall(const SnapshotMeta& meta, std::function<void()> ready,
+                               bool repairs) {
+  if (repairs) Pump();  // The log must be on its way to the disk, since the state will rest on it.
+  if (failed || installing) return false;
+  const bool in_place = repairs && (!applying || stalled) && raft.Continues(meta);
+  if (!in_place && !raft.WantsSnapshot(meta)) return false;
   installing = true;
   install_ready = std::move(ready);
   MaybeInstallReady();
@@ -284,7 +291,7 @@ bool Group::Impl::BeginInstall(const SnapshotMeta& meta, std::function<void()> r
 // The owner may replace the state only when no Apply and no log write is under way. A late Apply
 // would write old rows over the snapshot.
 void Group::Impl::MaybeInstallReady() {
-  if (!installing || !install_ready || applying || !writes.empty()) return;
+  if (!installing || !install_ready || (applying && !stalled) || !writes.empty()) return;
   std::exchange(install_ready, nullptr)();
 }
 
@@ -292,8 +299,10 @@ void Group::Impl::MaybeInstallReady() {
 // between would leave the old state without the entries that continue it.
 void Group::Impl::FinishInstall(const SnapshotMeta& meta) {
   if (failed) return;
+  if (std::exchange(stalled, false)) applying = false;
   FASTPATH_CHECK(installing && !resetting && !applying && writes.empty(),
                  "group: FinishInstall before install_ready");
+  if (raft.Continues(meta)) return FinishRepair(meta);
   resetting = true;
   // The term and the vote must survive the reset, or this replica could vote twice in one term.
   HardState hard_state = raft.hard_state();
@@ -320,6 +329,15 @@ void Group::Impl::OnReset(absl::Status status, const SnapshotMeta& meta) {
   raft.Restored(Now(), meta);
   ServeReads();
   MarkDirty();
+}
+
+// The log is as before, so the group goes on as after an install that was given up.
+void Group::Impl::FinishRepair(const SnapshotMeta& meta) {
+  to_apply.clear();
+  to_apply_bytes = 0;
+  applied = persisted = meta.index;
+  raft.Repaired(meta);
+  AbortInstall();
 }
 
 void Group::Impl::AbortInstall() {
@@ -435,11 +453,23 @@ void Group::SnapshotSent(ReplicaId to, Index index, bool ok) {
   impl_->MarkDirty();
 }
 
-bool Group::BeginInstall(const SnapshotMeta& meta, std::function<void()> install_ready) {
-  return impl_->BeginInstall(meta, std::move(install_ready));
+bool Group::BeginInstall(const SnapshotMeta& meta, std::function<void()> install_ready,
+                         bool repairs) {
+  return impl_->BeginInstall(meta, std::move(install_ready), repairs);
 }
 void Group::FinishInstall(const SnapshotMeta& meta) { impl_->FinishInstall(meta); }
 void Group::AbortInstall() { impl_->AbortInstall(); }
+
+void Group::HoldApply(bool held) {
+  impl_->apply_held = held;
+  impl_->StartApply();
+}
+
+void Group::SetStalled(bool stalled) {
+  impl_->stalled = stalled;
+  impl_->MaybeInstallReady();
+}
+
 void Group::Persisted(Index index, const CatchupLimits& limits) { impl_->Persisted(index, limits); }
 
 bool Group::Discard(Index index) {

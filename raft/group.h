@@ -73,9 +73,17 @@ class Group {
   // 3. The owner replaces the state durably.
   // 4. FinishInstall resets the log durably and acknowledges the snapshot.
   // If the state has not changed, the owner may call AbortInstall instead, and the group goes on.
-  bool BeginInstall(const SnapshotMeta& meta, std::function<void()> install_ready);
+  //
+  // A snapshot that `repairs` a damaged state is also taken if Raft::Continues. The log then stays.
+  bool BeginInstall(const SnapshotMeta& meta, std::function<void()> install_ready,
+                    bool repairs = false);
   void FinishInstall(const SnapshotMeta& meta);
   void AbortInstall();
+  // While this is set, no Apply begins. So the state does not pass a repair that is on its way.
+  void HoldApply(bool held);
+  // While this is set, the Apply under way changes nothing, and an install does not wait for it. If
+  // the install finishes, that Apply must never end.
+  void SetStalled(bool stalled);
 
   // The state up to `index` is durable. Truncates the log up to there, except for entries that
   // followers still need. An `index` of 0 repeats the last call with new limits.

@@ -435,6 +435,16 @@ void Raft::Restored(Micros now, const SnapshotMeta& meta) {
   impl_->Advance(now);
   impl_->Restored(meta);
 }
+// Entries that are applied may have left memory, so a snapshot cannot take the state back.
+bool Raft::Continues(const SnapshotMeta& meta) const {
+  return !is_leader() && meta.index >= applied() && term_at(meta.index) == meta.term;
+}
+void Raft::Repaired(const SnapshotMeta& meta) {
+  FASTPATH_CHECK(Continues(meta) && meta.index <= impl_->durable_, "raft: repaired past the log");
+  impl_->SetCommit(meta.index);
+  impl_->emitted_ = meta.index;
+  impl_->Applied(meta.index);
+}
 void Raft::Compacted(Index index) {
   FASTPATH_CHECK(index <= impl_->applied_, "raft: compaction of unapplied entries");
   if (index > impl_->log_.start_index()) impl_->log_.CompactTo(index);

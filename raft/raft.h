@@ -222,6 +222,11 @@ class Raft {
   // The state machine and the log store were durably reset to the snapshot. The next Output
   // acknowledges it. REQUIRES: WantsSnapshot(meta).
   void Restored(Micros now, const SnapshotMeta& meta);
+  // Whether the log continues this snapshot, which may then replace the state alone.
+  bool Continues(const SnapshotMeta& meta) const;
+  // It has. The entries after it are handed out for apply again. REQUIRES: Continues(meta), and the
+  // log is durable through the snapshot.
+  void Repaired(const SnapshotMeta& meta);
 
   // The log store was told to forget entries up to `index` (<= applied).
   void Compacted(Index index);
