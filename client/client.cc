@@ -642,31 +642,29 @@ Operation<api::StatusResult> Client::NodeStatus(uint32_t node, CallOptions optio
                                       });
 }
 
-namespace {
-
-Result<api::DigestResult> DigestOf(Answer answer) {
-  if (answer.outcome != Outcome::kOk) return internal::FailureOf(answer);
-  return answer.reply.digest();
+Operation<api::DigestResult> Client::AskDigest(api::DigestRequest request, uint32_t node,
+                                               CallOptions options) {
+  const Target target = request.index() == 0 ? Target::Group(request.group()) : Target::Node(node);
+  api::Request whole;
+  *whole.mutable_digest() = std::move(request);
+  whole.set_follows_splits(options.follows_splits);
+  const auto typed = [](Answer answer) -> Result<api::DigestResult> {
+    if (answer.outcome != Outcome::kOk) return internal::FailureOf(answer);
+    return std::move(*answer.reply.mutable_digest());
+  };
+  return Impl::Ask<api::DigestResult>(impl_, std::move(whole), target, options.deadline, typed);
 }
 
-}  // namespace
-
 Operation<api::DigestResult> Client::BeginDigest(uint32_t group, CallOptions options) {
-  api::Request request;
-  request.mutable_digest()->set_group(group);
-  request.set_follows_splits(options.follows_splits);
-  return Impl::Ask<api::DigestResult>(impl_, std::move(request), Target::Group(group),
-                                      options.deadline, DigestOf);
+  return ReplicaDigest(group, /*node=*/0, /*index=*/0, options);
 }
 
 Operation<api::DigestResult> Client::ReplicaDigest(uint32_t group, uint32_t node, uint64_t index,
                                                    CallOptions options) {
-  api::Request request;
-  request.mutable_digest()->set_group(group);
-  request.mutable_digest()->set_index(index);
-  request.set_follows_splits(options.follows_splits);
-  return Impl::Ask<api::DigestResult>(impl_, std::move(request), Target::Node(node),
-                                      options.deadline, DigestOf);
+  api::DigestRequest request;
+  request.set_group(group);
+  request.set_index(index);
+  return AskDigest(std::move(request), node, options);
 }
 
 Operation<Nothing> Client::TransferLeader(uint32_t group, uint32_t node, CallOptions options) {

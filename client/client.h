@@ -352,6 +352,9 @@ class Client {
   // The digest of the replica on `node` at that index, once the replica has applied it.
   Operation<api::DigestResult> ReplicaDigest(uint32_t group, uint32_t node, uint64_t index,
                                              CallOptions options = {});
+  // Any form of the two. It goes to the group's leader, unless it has an index.
+  Operation<api::DigestResult> AskDigest(api::DigestRequest request, uint32_t node = 0,
+                                         CallOptions options = {});
   Operation<Nothing> TransferLeader(uint32_t group, uint32_t node, CallOptions options = {});
   // Drains or removes nodes, or pauses the balancing, and returns every node's share and the moves.
   // An empty request changes nothing. Does not wait for moves. INVALID: the change is not safe.

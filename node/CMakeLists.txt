@@ -6,13 +6,13 @@ find_package(prometheus-cpp REQUIRED)
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(JEMALLOC IMPORTED_TARGET jemalloc)
 
-set(FASTPATH_COLD "node/(admin|config|debug|dev|recover)/" "node/cluster/(data_wait|joiner|migrator|old_layout|overview|time_repair)"
+set(FASTPATH_COLD "node/(admin|checks|config|debug|dev|recover)/" "node/cluster/(data_wait|joiner|migrator|old_layout|overview|time_repair)"
                   "node/regions/(.*_steps|join_opener|member_change|survey)"
                   "node/gateway/(console/|tables/|account|setup_calls)"
                   "node/gateway/backups/(backups|buckets|continuous|deleted_tables|jobs|operations|progress|recoverable|restores)")
 
 # The folders in order: each uses only those before it (tests/style/rules.py).
-set(logic_folders config environment peers replica background shard access budgets cluster health transactions
+set(logic_folders config environment peers replica background shard access budgets cluster checks health transactions
                   deliveries regions admin)
 list(TRANSFORM logic_folders APPEND /*.cc OUTPUT_VARIABLE logic_sources)
 file(GLOB logic CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.cc ${logic_sources})

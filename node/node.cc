@@ -8,6 +8,8 @@
 #include "absl/strings/str_cat.h"
 #include "node/access/key_admin.h"
 #include "node/access/key_store.h"
+#include "node/checks/checks.h"
+#include "node/checks/damage_watch.h"
 #include "node/cluster/data_wait.h"
 #include "node/cluster/old_layout.h"
 #include "node/cluster/torn_tail_watch.h"
@@ -75,7 +77,7 @@ uint32_t Node::IdOf(raft::GroupId group) const {
 Environment Node::MakeEnvironment() {
   return {ports_.clock,     ports_.random, ports_.executor, ports_.engine, log_.get(),
           transport_.get(), &options_,     &identity_,      &metrics_,     space_.get(),
-          &background_,     &failing_,     &hazards_};
+          &background_,     &failing_,     &hazards_,       &faults_};
 }
 
 Reporter::Rider Node::MakeRider() {
@@ -223,13 +225,16 @@ void Node::Build(const storage::RaftLog::Notes& notes) {
                 marks_->Doubt(absl::StrCat("its replica of group ", directory_->IdOf(group),
                                            " lacks entries that it acknowledged"));
               },
-          .deliver = [this](raft::GroupId group) { deliveries_->Changed(group); }});
+          .deliver = [this](raft::GroupId group) { deliveries_->Changed(group); },
+          .rows_changed = [this](raft::GroupId group) { checks_->Changed(group); }});
   directory_ = std::make_unique<Directory>(env, shard_.get());
   standing_ = std::make_unique<Standing>(env, shard_.get(), directory_.get(), callbacks_.stopped);
   rebuilder_ = std::make_unique<Rebuilder>(env, shard_.get(), directory_.get(), marks_.get(), notes,
                                            [this](absl::Status why) { Fail(std::move(why)); });
   torn_tail_ = std::make_unique<TornTailWatch>(env, shard_.get(), notes);
   lag_watch_ = std::make_unique<LagWatch>(ports_.clock, shard_.get());
+  checks_ = std::make_unique<Checks>(env, shard_.get());
+  damage_watch_ = std::make_unique<DamageWatch>(env, shard_.get(), directory_.get());
   Random* secrets = ports_.secrets != nullptr ? ports_.secrets : ports_.random;
   keys_ = std::make_unique<KeyStore>(env, shard_.get(), [this] {
     if (callbacks_.keys) callbacks_.keys(keys_->keys());
@@ -292,7 +297,8 @@ void Node::BuildServices() {
       PeerService::Parts{standing_.get(), key_admin_.get(), meta_.get(), orders_.get(),
                          strays_.get(), rebuilder_.get(), transactions_.get(), transact_gets_.get(),
                          deliveries_.get(), &router_->indexes(), &tables_->regions(),
-                         budgets_.get(), region_watch_.get(), &settings_, health_.get()});
+                         budgets_.get(), region_watch_.get(), &settings_, health_.get(),
+                         checks_.get()});
 }
 
 void Node::Describe(api::StatusResult& status) const {
@@ -301,6 +307,7 @@ void Node::Describe(api::StatusResult& status) const {
   rebuilder_->Describe(status);
   torn_tail_->Describe(status);
   lag_watch_->Describe(status);
+  damage_watch_->Describe(status);
   deliveries_->Describe(status);
   standing_->Describe(status);
   health_->Describe(status);
@@ -531,7 +538,9 @@ void Node::AddJobs(Jobs& jobs) {
   jobs.Add(rebuilder_.get(), Pace::kQuick);
   jobs.Add(torn_tail_.get(), Pace::kQuick);
   jobs.Add(health_.get(), Pace::kQuick);
+  jobs.Add(checks_.get(), Pace::kQuick);
   jobs.Add(transport_.get());
+  jobs.Add(damage_watch_.get());
   jobs.OnTick(Pace::kSlow, [this] { space_->Tick(transport_->full_disks() > 0); });
   jobs.Add(standing_.get());
   jobs.Add(meta_.get());

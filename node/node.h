@@ -57,6 +57,8 @@ class Keys;
 
 namespace fastpath::node {
 
+class Checks;
+class DamageWatch;
 class DataWait;
 class TornTailWatch;
 
@@ -148,6 +150,7 @@ class Node {
   const Rebuilder& rebuilder() const { return *rebuilder_; }
   const Marks& marks() const { return *marks_; }
   const LagWatch& lag_watch() const { return *lag_watch_; }
+  const DamageWatch& damage_watch() const { return *damage_watch_; }
   const Traffic& traffic() const { return *traffic_; }
   const Budgets& budgets() const { return *budgets_; }
   const Timekeeper& timekeeper() const { return *timekeeper_; }
@@ -208,6 +211,7 @@ class Node {
   BackgroundBudget background_{ports_.clock, ports_.executor};
   FailingJobs failing_{ports_.clock, [this](raft::GroupId group) { return IdOf(group); }};
   HazardNotes hazards_{ports_.clock};
+  DiskFaults faults_{ports_.clock};
   SettingsWatch settings_{ports_.clock};
   bool failed_ = false;
   bool waits_for_space_ = false;
@@ -230,6 +234,8 @@ class Node {
   std::unique_ptr<Rebuilder> rebuilder_;
   std::unique_ptr<TornTailWatch> torn_tail_;
   std::unique_ptr<LagWatch> lag_watch_;
+  std::unique_ptr<Checks> checks_;
+  std::unique_ptr<DamageWatch> damage_watch_;
   std::unique_ptr<KeyStore> keys_;
   std::unique_ptr<KeyAdmin> key_admin_;
   std::unique_ptr<Traffic> traffic_;

@@ -5,6 +5,7 @@
 
 #include "node/access/key_admin.h"
 #include "node/budgets/budgets.h"
+#include "node/checks/checks.h"
 #include "node/cluster/meta_driver.h"
 #include "node/cluster/meta_orders.h"
 #include "node/cluster/rebuilder.h"
@@ -89,6 +90,10 @@ void PeerService::Serve(raft::NodeId from, const peer::Call& call, Answerer answ
     }
     case peer::Call::kSnapshotChunk:
       return shard_->snapshots_in().Chunk(call.snapshot_chunk(), std::move(answer));
+    case peer::Call::kShareCheck:
+      return parts_.checks->Answer(call.share_check(), std::move(answer));
+    case peer::Call::kReadDigest:
+      return parts_.checks->Answer(call.read_digest(), std::move(answer));
     default:
       return AnswerCall(answer, peer::REFUSED, "this node does not know the call");
   }

@@ -11,6 +11,7 @@
 namespace fastpath::node {
 
 class Budgets;
+class Checks;
 class Deliveries;
 class IndexRouter;
 class KeyAdmin;
@@ -44,6 +45,7 @@ class PeerService {
     RegionWatch* region_watch = nullptr;
     SettingsWatch* settings = nullptr;
     Health* health = nullptr;
+    Checks* checks = nullptr;
   };
   PeerService(Shard* shard, const Directory* directory, Parts parts)
       : shard_(shard), directory_(directory), parts_(parts) {}

@@ -180,7 +180,8 @@ void RemoteRows::AnswerConfirmed(const peer::ReadRows& read, Answerer answer) {
     return AnswerCall(answer, peer::REFUSED, "the index is being removed");
   }
   auto got = [this, read, answer = std::move(answer)](auto values) mutable {
-    const Replica* replica = shard_->Find(read.group());
+    Replica* replica = shard_->Find(read.group());
+    if (replica != nullptr) replica->FoundDamaged(values.status());
     if (!values.ok()) return AnswerCall(answer, peer::BUSY, std::string(values.status().message()));
     if (replica == nullptr || !replica->leader()) {
       return AnswerCall(answer, peer::NOT_LEADER, "not the group's leader");

@@ -333,7 +333,7 @@ void Router::Route(const api::Request& request, const requests::RequestTraits& t
     case api::Request::kStatus:
       return parts_.admin->Status(request, pass, std::move(done));
     case api::Request::kDigest:
-      return on_replica(&Replica::Digest, request.digest());
+      return parts_.admin->Digest(request, pass, std::move(done));
     case api::Request::kTransfer:
       return parts_.admin->Transfer(request.transfer(), std::move(done));
     case api::Request::kCluster:

@@ -12,7 +12,6 @@
 #include "partition/read/verify_index.h"
 #include "partition/rows/require.h"
 #include "partition/state/admission.h"
-#include "partition/state/digests.h"
 #include "partition/state/group_state.h"
 #include "partition/state/merge_admission.h"
 #include "partition/vectors/search.h"
@@ -31,6 +30,7 @@ class Machine final : public StateMachine {
              absl::AnyInvocable<void(absl::Status)> done) override {
     applier_.Apply(std::move(entries), std::move(done));
   }
+  void Resume(bool skip) override { applier_.Resume(skip); }
   const storage::AppliedRow& applied() const override { return state_.applied; }
 
   std::optional<Refusal> Admit(const api::WriteRequest& request, command::Write* out) override {
@@ -162,7 +162,6 @@ class Machine final : public StateMachine {
     return state_.meta.tags(space);
   }
 
-  std::optional<uint64_t> digest_at(raft::Index index) const override { return digests_.At(index); }
   SnapshotPoint Pin() override {
     return {{state_.applied.index, state_.applied.term, state_.applied.configuration},
             splitting() ? applier_.before_split() : engine_->Pin(),
@@ -174,9 +173,8 @@ class Machine final : public StateMachine {
   storage::Engine* const engine_;
   const ApplyListeners listeners_;
   GroupState state_;
-  Digests digests_{engine_, listeners_.digest};
   VectorCache vectors_{engine_};
-  Applier applier_{&state_, engine_, &digests_, &vectors_, &listeners_};
+  Applier applier_{&state_, engine_, &vectors_, &listeners_};
   ItemReads items_{&state_, engine_};
   TableSizes sizes_{&state_, engine_};
 };

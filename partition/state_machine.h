@@ -56,6 +56,11 @@ class StateMachine : public raft::StateMachine {
   // or field. Both stop the group.
   // void Apply(entries, done) override;
 
+  // Continues an Apply that has stalled (ApplyListeners::stalled). `skip` turns the entry into a
+  // time entry, and makes that durable before the next one. That requires that no other replica
+  // will ever apply the entry, and that this one never has.
+  virtual void Resume(bool skip) = 0;
+
   virtual const storage::AppliedRow& applied() const = 0;  // How far the state is that reads see.
 
   // --- checks before proposing
@@ -170,10 +175,6 @@ class StateMachine : public raft::StateMachine {
   virtual const PlacementRows& placement() const = 0;  // Only in the meta group.
   virtual const Memos& memos() const = 0;              // Likewise.
   virtual const MetaAccess& access() const = 0;        // Likewise.
-
-  // --- digests
-  // The last 16 are kept. A digest that is ordered while two are running is skipped.
-  virtual std::optional<uint64_t> digest_at(raft::Index index) const = 0;
 
   // --- snapshots
   // The applied state now: its place in the log, a view of the engine, and the group's ranges.

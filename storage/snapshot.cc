@@ -33,67 +33,13 @@ void PutCrc(std::string& out) {
   for (int shift = 0; shift < 32; shift += 8) out.push_back(static_cast<char>(crc >> shift));
 }
 
-// Reads ranges one scan after the other.
-class RangeCursor {
- public:
-  RangeCursor(Engine* engine, View view, std::vector<KeyRange> ranges)
-      : engine_(engine), view_(std::move(view)), ranges_(std::move(ranges)) {}
-
-  // The next rows; none at the end.
-  static void Next(std::shared_ptr<RangeCursor> self, size_t limit_bytes,
-                   absl::AnyInvocable<void(absl::StatusOr<std::vector<KeyValue>>)> done) {
-    if (self->range_ == self->ranges_.size()) return done(std::vector<KeyValue>());
-    ScanOptions options{.limit_rows = kRowsPerScan, .limit_bytes = limit_bytes};
-    options.view = self->view_;
-    self->engine_->Scan(
-        self->ranges_[self->range_], std::move(options),
-        [self, limit_bytes, done = std::move(done)](absl::StatusOr<ScanResult> result) mutable {
-          if (!result.ok()) return done(result.status());
-          if (result->more) {
-            self->ranges_[self->range_].begin = result->rows.back().first + '\0';
-          } else {
-            ++self->range_;
-          }
-          if (result->rows.empty()) return Next(self, limit_bytes, std::move(done));
-          done(std::move(result->rows));
-        });
+uint64_t LoadWord(std::string_view bytes) {
+  uint64_t word = 0;
+  for (size_t i = 0; i < bytes.size(); ++i) {
+    word |= uint64_t{static_cast<uint8_t>(bytes[i])} << (8 * i);
   }
-
- private:
-  Engine* engine_;
-  View view_;
-  std::vector<KeyRange> ranges_;
-  size_t range_ = 0;
-};
-
-// Mixes eight bytes at a time; lengths are mixed in, so rows keep their borders.
-class Digest {
- public:
-  void Add(std::string_view bytes) {
-    Mix(bytes.size());
-    for (; bytes.size() >= 8; bytes.remove_prefix(8)) Mix(Load(bytes.substr(0, 8)));
-    if (!bytes.empty()) Mix(Load(bytes));
-  }
-  uint64_t value() const { return state_; }
-
- private:
-  static uint64_t Load(std::string_view bytes) {
-    uint64_t word = 0;
-    for (size_t i = 0; i < bytes.size(); ++i) {
-      word |= uint64_t{static_cast<uint8_t>(bytes[i])} << (8 * i);
-    }
-    return word;
-  }
-  // The finaliser of splitmix64.
-  void Mix(uint64_t word) {
-    uint64_t z = (state_ ^ word) + 0x9e3779b97f4a7c15;
-    z = (z ^ (z >> 30)) * 0xbf58476d1ce4e5b9;
-    z = (z ^ (z >> 27)) * 0x94d049bb133111eb;
-    state_ = z ^ (z >> 31);
-  }
-
-  uint64_t state_ = 0;
-};
+  return word;
+}
 
 struct DigestRun {
   std::shared_ptr<RangeCursor> cursor;
@@ -115,6 +61,40 @@ struct DigestRun {
 };
 
 }  // namespace
+
+void RangeCursor::Next(std::shared_ptr<RangeCursor> self, size_t limit_bytes,
+                       absl::AnyInvocable<void(absl::StatusOr<std::vector<KeyValue>>)> done) {
+  if (self->range_ == self->ranges_.size()) return done(std::vector<KeyValue>());
+  ScanOptions options{.limit_rows = kRowsPerScan, .limit_bytes = limit_bytes};
+  options.view = self->view_;
+  self->engine_->Scan(
+      self->ranges_[self->range_], std::move(options),
+      [self, limit_bytes, done = std::move(done)](absl::StatusOr<ScanResult> result) mutable {
+        if (!result.ok()) return done(result.status());
+        if (result->more) {
+          self->ranges_[self->range_].begin = result->rows.back().first + '\0';
+        } else {
+          ++self->range_;
+        }
+        if (result->rows.empty()) return Next(self, limit_bytes, std::move(done));
+        done(std::move(result->rows));
+      });
+}
+
+// Mixes eight bytes at a time; lengths are mixed in, so rows keep their borders.
+void Digest::Add(std::string_view bytes) {
+  Mix(bytes.size());
+  for (; bytes.size() >= 8; bytes.remove_prefix(8)) Mix(LoadWord(bytes.substr(0, 8)));
+  if (!bytes.empty()) Mix(LoadWord(bytes));
+}
+
+// The finaliser of splitmix64.
+void Digest::Mix(uint64_t word) {
+  uint64_t z = (state_ ^ word) + 0x9e3779b97f4a7c15;
+  z = (z ^ (z >> 30)) * 0xbf58476d1ce4e5b9;
+  z = (z ^ (z >> 27)) * 0x94d049bb133111eb;
+  state_ = z ^ (z >> 31);
+}
 
 struct SnapshotReader::State {
   std::shared_ptr<RangeCursor> cursor;

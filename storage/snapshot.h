@@ -9,12 +9,31 @@
 
 #include <memory>
 #include <string>
+#include <string_view>
+#include <utility>
 #include <vector>
 
 #include "storage/engine.h"
 #include "storage/keys.h"
 
 namespace fastpath::storage {
+
+// Reads sorted ranges of a view, one scan after the other.
+class RangeCursor {
+ public:
+  RangeCursor(Engine* engine, View view, std::vector<KeyRange> ranges)
+      : engine_(engine), view_(std::move(view)), ranges_(std::move(ranges)) {}
+
+  // The next rows; none at the end. After an error, the next call tries the same rows again.
+  static void Next(std::shared_ptr<RangeCursor> self, size_t limit_bytes,
+                   absl::AnyInvocable<void(absl::StatusOr<std::vector<KeyValue>>)> done);
+
+ private:
+  Engine* engine_;
+  View view_;
+  std::vector<KeyRange> ranges_;
+  size_t range_ = 0;
+};
 
 class SnapshotReader {
  public:
@@ -34,8 +53,20 @@ std::string EncodeChunk(const std::vector<KeyValue>& rows);
 // DataLoss: bad checksum or layout.
 absl::StatusOr<std::vector<KeyValue>> DecodeChunk(std::string_view chunk);
 
-// An order-sensitive digest of every row of `ranges` in `view`: equal states,
-// equal digests, on every replica and engine.
+// An order-sensitive digest of rows: equal states have equal digests, on every replica and engine.
+// Never-change, since nodes of different releases compare them.
+class Digest {
+ public:
+  void Add(std::string_view bytes);  // Each key and each value.
+  uint64_t value() const { return state_; }
+
+ private:
+  void Mix(uint64_t word);
+
+  uint64_t state_ = 0;
+};
+
+// The Digest of every row of `ranges` in `view`.
 void DigestRanges(Engine* engine, View view, std::vector<KeyRange> ranges,
                   absl::AnyInvocable<void(absl::StatusOr<uint64_t>)> done);
 

@@ -175,6 +175,11 @@ api::AuditEntry DescribeChange(const api::Request& request) {
   if (request.has_keys()) return EntryOf(api::AuditEntry::KEYS, KeyAction(request.keys()));
   if (request.has_restart()) return EntryOf(api::AuditEntry::MEMBERS, "restart node");
   if (request.has_scrub()) return EntryOf(api::AuditEntry::TABLES, "erase deleted values on node");
+  if (request.has_digest()) {
+    return EntryOf(api::AuditEntry::MEMBERS,
+                   absl::StrCat("reconcile group ", request.digest().group(), " from node ",
+                                request.digest().source_node()));
+  }
   if (request.has_memos()) {
     return EntryOf(api::AuditEntry::TABLES, "backups: " + request.memos().action());
   }

@@ -26,7 +26,7 @@ namespace {
 
 constexpr Micros kAwaitFirstMap_us = 1'500'000;  // Less than a client's first try.
 constexpr Micros kFirstMapLook_us = 20'000;
-constexpr Micros kRestartAudit_us = 1'000'000;
+constexpr Micros kAuditCall_us = 1'000'000;
 // In this time a node reports a call that postpones splits.
 constexpr Micros kPostponementNews_us = 100'000;
 
@@ -210,15 +210,30 @@ void NodeAdmin::CheckAndRestart(uint64_t boot, api::AuditEntry audit, ReplyDone 
 // A restart may be the cure for a meta group without a leader, so it goes ahead without its entry.
 void NodeAdmin::Restart(api::AuditEntry audit) {
   spdlog::warn("restart_asked key=\"{}\" from=\"{}\"", audit.key(), audit.from());
-  const raft::NodeId leader = directory_->LeaderOf(raft::kMetaGroup);
-  if (leader == 0) return env_.executor->Post(lifetime_.Guard(parts_.restart));
   absl::StrAppend(audit.mutable_action(), " ", env_.identity->node);
+  Record(std::move(audit), [this] { env_.executor->Post(lifetime_.Guard(parts_.restart)); });
+}
+
+void NodeAdmin::Record(api::AuditEntry audit, std::function<void()> then) {
+  const raft::NodeId leader = directory_->LeaderOf(raft::kMetaGroup);
+  if (leader == 0) return then();
   peer::Call call;
   *call.mutable_audit() = std::move(audit);
-  env_.transport->Call(leader, std::move(call), kRestartAudit_us,
-                       lifetime_.Guard([this](const absl::StatusOr<peer::Answer>&) {
-                         env_.executor->Post(lifetime_.Guard(parts_.restart));
-                       }));
+  env_.transport->Call(leader, std::move(call), kAuditCall_us,
+                       lifetime_.Guard([then](const absl::StatusOr<peer::Answer>&) { then(); }));
+}
+
+void NodeAdmin::Digest(const api::Request& request, const Pass& pass, ReplyDone done) {
+  Replica* replica = redirects_->Require(request.digest().group(), done);
+  if (replica == nullptr) return;
+  if (request.digest().source_node() != 0) {
+    done = lifetime_.Guard(
+        [this, audit = pass.AuditOf(request), done = std::move(done)](api::Reply& reply) mutable {
+          if (reply.digest().source_node() != 0) Record(audit, [] {});
+          std::move(done)(reply);
+        });
+  }
+  replica->Digest(request.digest(), std::move(done));
 }
 
 void NodeAdmin::Access(const api::Request& request, const Pass& pass, ReplyDone done) {

@@ -46,6 +46,7 @@ class NodeAdmin {
   // For Keys and Audit.
   void Access(const api::Request& request, const Pass& pass, ReplyDone done);
   void ServeMemos(const api::Request& request, const Pass& pass, ReplyDone done);
+  void Digest(const api::Request& request, const Pass& pass, ReplyDone done);
   void Transfer(const api::TransferRequest& request, ReplyDone done);
 
   void FillStatus(api::StatusResult* status) const;
@@ -57,6 +58,7 @@ class NodeAdmin {
   api::HotResult Hot() const;
   void CheckAndRestart(uint64_t boot, api::AuditEntry audit, ReplyDone done);
   void Restart(api::AuditEntry audit);
+  void Record(api::AuditEntry audit, std::function<void()> then);  // Whether that works or not.
 
   const Environment env_;
   const Shard* const shard_;

@@ -120,7 +120,11 @@ void Scrubber::CutLogs() {
   stage_ = nullptr;
 }
 
+// The engine waits for older views.
 void Scrubber::ScrubEngine() {
+  for (const auto& [group, replica] : shard_->replicas()) {
+    replica->digests().Release("an erasure has begun");
+  }
   env_.engine->Scrub(Then("the compaction of its engine, which follows running backups and moves",
                           &Scrubber::Finish));
 }

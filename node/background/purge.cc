@@ -351,6 +351,7 @@ void Purge::Look(Job& job, std::string from) {
                       if (living == nullptr) return;
                       if (!page.ok()) {
                         env_.failing->Failed(kPurgeAccount, group, page.status().message());
+                        if (Replica* replica = find_(group)) replica->FoundDamaged(page.status());
                         return Retry(*living, kRefusedPause_us);
                       }
                       env_.metrics->purge_rows += page->rows.size();

@@ -162,6 +162,9 @@ void StreamTrim::Probe(const Search& search) {
           // An absent row is no failure: it was trimmed meanwhile.
           const absl::Status why = found ? row.status() : value.status();
           if (!why.ok()) env_.failing->Failed("trim", next.place.first, why.message());
+          if (const auto here = replicas_.find(next.place.first); here != replicas_.end()) {
+            here->second->FoundDamaged(why);
+          }
           --searches_;
           return;
         }

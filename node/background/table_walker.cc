@@ -116,6 +116,7 @@ void TableWalker::Read(Job& job) {
                       if (living == nullptr) return;
                       if (page.ok()) return TakePage(*living, *page);
                       env_.failing->Failed(account_, group, page.status().message());
+                      if (Replica* replica = find_(group)) replica->FoundDamaged(page.status());
                       Retry(*living);
                     }));
 }

@@ -132,9 +132,12 @@ peer::GroupNews GroupWatch::NewsOf(const Replica& replica) {
     news.set_retiming(partition::FirstRetiming(replica.machine()->tables()) != nullptr);
   }
   news.set_copied_bytes(shard_->snapshots_out().CopiedBytes(replica.group()));
+  news.set_checked_bytes(replica.soundness().checked_bytes);
   for (const raft::Raft::Progress& progress : replica.raft().progress()) {
     if (!progress.voter) news.set_learner_match(progress.match);
-    if (!progress.voter || progress.active) continue;
+    // Another node must take a replica that its disk cannot hold.
+    const auto said = replica.soundness().ConditionOf(progress.member.replica);
+    if (!progress.voter || (progress.active && !(said && said->disk_fails()))) continue;
     const Micros now = env_.clock->Monotonic();
     const Micros since = before.try_emplace(progress.member.replica, now).first->second;
     watched.silent_since[progress.member.replica] = since;

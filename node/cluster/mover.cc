@@ -168,7 +168,8 @@ void Mover::WatchHeadway(const api::Move& move) {
   const Micros now = env_.clock->Monotonic();
   const Census::OfGroup& group = census_->group(move.group());
   const uint64_t copied = group.news.copied_bytes();
-  const uint64_t mark = group.epoch + copied + group.news.learner_match();
+  const uint64_t mark =
+      group.epoch + copied + group.news.learner_match() + group.news.checked_bytes();
   Headway& known = headway_.try_emplace(move.group(), Headway{mark, now}).first->second;
   // A group that has not reported its size yet has not reported its headway either.
   if (std::exchange(known.mark, mark) != mark || group.news.bytes() == 0) known.at = now;

@@ -129,6 +129,7 @@ struct NodeOptions {
   std::map<std::string, partition::Suspects> suspects;
   // An idle group with a journal commits a time entry so often, which advances the journal's bound.
   Micros journal_time_every = 10'000'000;
+  Micros check_every = 7 * 86'400'000'000;  // Each group's replicas are compared so often.
   // After its start, a node leaves the existing archives alone for so long.
   Micros archive_start_wait = 0;
   Limits limits;

@@ -1,5 +1,5 @@
-// A node's one budget for background work: fills, retimes, purges, scans, backups, restores and
-// copies for moves (node/DESIGN.md "Background work").
+// A node's one budget for background work: fills, retimes, purges, scans, backups, restores,
+// digests and copies for moves (node/DESIGN.md "Background work").
 //
 // Without users there is no limit. With users, work is granted at a rate that never falls below a
 // floor. The rate grows while work waits and users' requests do not, and halves when they do.

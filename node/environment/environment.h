@@ -2,6 +2,7 @@
 #pragma once
 
 #include "node/config/options.h"
+#include "node/environment/disk_faults.h"
 #include "node/environment/disk_space.h"
 #include "node/environment/failing_jobs.h"
 #include "node/environment/identity.h"
@@ -30,6 +31,7 @@ struct Environment {
   BackgroundBudget* background = nullptr;
   FailingJobs* failing = nullptr;
   HazardNotes* hazards = nullptr;
+  DiskFaults* faults = nullptr;
 
   // This node refuses writes that add data.
   bool disk_full() const { return space->full(); }

@@ -166,6 +166,7 @@ bool Health::Barred() const {
 
 Transport::Burden Health::OwnBurden() const {
   using Burden = Transport::Burden;
+  if (env_.faults->failing()) return Burden::kFailing;
   if (vitals_.stalled()) return Burden::kStalled;
   if (PartlyCutOff()) return Burden::kCutOff;
   if (IsOnlyBridge(pings_, *env_.transport)) return Burden::kNone;
@@ -175,7 +176,8 @@ Transport::Burden Health::OwnBurden() const {
 
 void Health::Shed() {
   const bool slow = ActsAsSlow() || vitals_.stalled();
-  avoided_ = slow || env_.disk_full();  // A full follower may drop entries.
+  // A full follower may drop entries.
+  avoided_ = slow || env_.disk_full() || env_.faults->failing();
   const raft::Options& raft = env_.options->raft;
   const Transport::Burden burden = OwnBurden();
   const bool sheds = burden != Transport::Burden::kNone;

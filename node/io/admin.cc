@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "absl/strings/ascii.h"
+#include "node/checks/damage_watch.h"
 #include "node/io/resources.h"
 #include "node/regions/comparisons.h"
 #include "node/regions/hazard_watch.h"
@@ -161,6 +162,25 @@ void AddReplicas(const Node& node, Families& out) {
   out.Gauge("replicas_stopped", "Replicas that failed or are corrupt.", stopped);
   out.Gauge("replicas_poisoned", "Replicas that stopped before a poisoned entry.", poisoned);
   out.Gauge("proposals_pending", "Writes proposed and not yet applied.", pending);
+}
+
+void AddChecks(const Node& node, Families& out) {
+  const DamageWatch::Troubles troubles = node.damage_watch().troubles();
+  out.Gauge("replicas_unreadable", "Replicas with rows that the disk cannot read.",
+            troubles.unreadable.size());
+  out.Gauge("replicas_differing", "Replicas whose rows differ from those of their group.",
+            troubles.differing.size());
+  out.Gauge("checks_overdue", "Groups led here that were not compared for two weeks.",
+            troubles.overdue.size());
+  out.Gauge("disk_failing", "1 if repairs do not last, or the node's own rows are unreadable.",
+            troubles.disk_fails || troubles.store_unreadable ? 1 : 0);
+  out.Counter("checks_total", "Comparisons of the replicas of groups led here.",
+              node.metrics().checks);
+  out.Counter("replicas_repaired_total", "Replicas whose rows a snapshot has repaired.",
+              node.metrics().replicas_repaired);
+  out.Counter("engine_failed_reads_total",
+              "Reads of table files with an I/O error or bad checksum.",
+              node.damage_watch().failed_reads());
 }
 
 void AddFollowers(const Node& node, Families& out) {
@@ -671,6 +691,7 @@ std::string RenderMetrics(const Node& node, const ProcessView& process) {
   AddReplicas(node, out);
   AddItemWaits(node, out);
   AddBarriers(node.metrics(), out);
+  AddChecks(node, out);
   AddFollowers(node, out);
   AddLeaderless(node.directory(), out);
   AddRaft(node, out);

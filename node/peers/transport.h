@@ -159,7 +159,7 @@ class Transport final : public raft::Transport {
   bool Connected(raft::NodeId node) const;  // This node's own link to it is up.
 
   // The reasons against a node as a leader, from the lightest to the heaviest. Never-change.
-  enum class Burden : uint8_t { kNone = 1, kBarred, kSlow, kCutOff, kStarting, kStalled };
+  enum class Burden : uint8_t { kNone = 1, kBarred, kSlow, kCutOff, kStarting, kStalled, kFailing };
   // Why a node wants no leaders. It says so with every frame.
   struct Wish {
     bool stops = false;

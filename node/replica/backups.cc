@@ -157,6 +157,12 @@ void Backups::Applied(const command::Pin& pin) {
   }
 }
 
+bool Replica::held_by_backup() const { return backups_ != nullptr && backups_->holding(); }
+
+void Replica::DropPins() {
+  if (backups_ != nullptr) backups_->DropAll();
+}
+
 void Backups::DropExpired() {
   std::erase_if(pins_, [this](const auto& kept) {
     return replica_.stopped() || kept.second.until <= replica_.LogNow();

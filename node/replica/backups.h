@@ -29,6 +29,7 @@ class Backups {
   void Applied(const command::Pin& pin);
   // Drops the pins whose time is over, or all if the replica has stopped.
   void DropExpired();
+  void DropAll() { pins_.clear(); }
 
  private:
   struct Kept {

@@ -56,8 +56,8 @@ bool Membership::changing() const {
 
 // The only change since the plan may be that its own learner was added.
 bool Membership::AsPlanned(const Addition& addition, const raft::Member* learner) const {
-  if (addition.epoch == 0 || addition.epoch == epoch_()) return true;
-  return learner != nullptr && *learner == addition.member && addition.epoch + 1 == epoch_();
+  if (addition.epoch == 0 || addition.epoch == hooks_.epoch()) return true;
+  return learner != nullptr && *learner == addition.member && addition.epoch + 1 == hooks_.epoch();
 }
 
 std::optional<absl::Status> Membership::Step(const Addition& addition) {
@@ -72,6 +72,9 @@ std::optional<absl::Status> Membership::Step(const Addition& addition) {
   if (!AsPlanned(addition, learner)) {
     return absl::AbortedError("the group's members are not those this was planned on");
   }
+  if (!hooks_.may_give_up(replaced)) {
+    return absl::AbortedError("the replica to be replaced differs from the others");
+  }
   raft::Configuration target = now;
   if (learner == nullptr && !is_voter) {
     Insert(target.learners, addition.member);
@@ -80,7 +83,7 @@ std::optional<absl::Status> Membership::Step(const Addition& addition) {
       if (!MayPromote(learner->replica, replaced)) return std::nullopt;
       // A transfer waits until the next leader has the whole log. A leader that removes itself
       // cannot, so its group may have to wait for an election.
-      if (replaced == group_->raft().leader_node() && step_aside_()) return std::nullopt;
+      if (replaced == group_->raft().leader_node() && hooks_.step_aside()) return std::nullopt;
       std::erase(target.learners, *learner);
       Insert(target.voters, *learner);
     }
@@ -97,6 +100,7 @@ std::optional<absl::Status> Membership::Step(const Addition& addition) {
 // A joint configuration needs majorities of the old and of the new voters. So a voter that works is
 // not given up while another one does not.
 bool Membership::MayPromote(raft::ReplicaId learner, raft::NodeId replaced) const {
+  if (replaced != 0 && !hooks_.agrees(learner)) return false;
   bool gives_up_working = replaced != 0;
   bool others_work = true;
   for (const raft::Raft::Progress& progress : group_->raft().progress()) {

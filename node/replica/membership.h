@@ -1,12 +1,13 @@
 // Brings a new replica into a group, on the group's leader: add it as learner,
-// wait until it has caught up, promote it by joint consensus, wait until that
-// is committed. Safe to repeat: it continues at the step that an earlier
-// attempt or leader reached. One change at a time: a new one ends the one before.
+// wait until it has caught up and, if it replaces a voter, agrees, promote it by joint consensus,
+// wait until that is committed. Safe to repeat: it continues at the step that an earlier attempt or
+// leader reached. One change at a time: a new one ends the one before.
 //
 // Threads: the shard's executor. Advance() after every pump and tick.
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <utility>
 
@@ -25,16 +26,15 @@ class Membership {
   // on, and the caller asks again. Aborted: the members have changed since the addition was
   // planned, or another change was asked for.
   using Done = absl::AnyInvocable<void(absl::Status)>;
-  // The epoch of the group's descriptor, as applied here.
-  using Epoch = absl::AnyInvocable<uint64_t() const>;
-  // Hands leadership to another voter. False: none is able to lead.
-  using StepAside = absl::AnyInvocable<bool()>;
+  struct Hooks {
+    std::function<uint64_t()> epoch;   // That of the group's descriptor, as applied here.
+    std::function<bool()> step_aside;  // Hands leadership over. False: no other voter is able.
+    std::function<bool(raft::NodeId)> may_give_up;  // False: the voter there must stay.
+    std::function<bool(raft::ReplicaId)> agrees;    // A check has found the learner's rows right.
+  };
 
-  Membership(raft::Group* group, Clock* clock, Epoch epoch, StepAside step_aside)
-      : group_(group),
-        clock_(clock),
-        epoch_(std::move(epoch)),
-        step_aside_(std::move(step_aside)) {}
+  Membership(raft::Group* group, Clock* clock, Hooks hooks)
+      : group_(group), clock_(clock), hooks_(std::move(hooks)) {}
 
   struct Addition {
     raft::Member member;
@@ -66,8 +66,7 @@ class Membership {
 
   raft::Group* group_;
   Clock* clock_;
-  Epoch epoch_;
-  StepAside step_aside_;
+  const Hooks hooks_;
   std::optional<Job> job_;
 };
 

@@ -50,12 +50,18 @@ Replica::Replica(const Environment& environment, Start start, Hooks hooks)
       id_(start.id),
       hooks_(std::move(hooks)),
       machine_(std::move(start.machine)),
+      soundness_(environment, start.group, start.id, std::move(start.check)),
+      unloaded_(std::move(start.unloaded)),
       group_(RaftOptions(environment, start), std::move(start.initial),
              {env_.clock, env_.log, this, env_.transport}, GroupHooks()),
-      membership_(
-          &group_, env_.clock, [this] { return machine_->descriptor().epoch(); },
-          [this] { return StepAside(Heir::kNoWorse); }) {
+      membership_(&group_, env_.clock,
+                  {.epoch = [this] { return machine_->descriptor().epoch(); },
+                   .step_aside = [this] { return StepAside(Heir::kNoWorse); },
+                   .may_give_up = [this](raft::NodeId node) { return MayGiveUp(node); },
+                   .agrees = [this](raft::ReplicaId id) { return soundness_.Agrees(id); }}) {
   if (machine_ != nullptr) FitLimitsToShare();
+  soundness_.SetStalled(unloaded_.has_value());
+  shunned_ = soundness_.stalled() || IsOutvoted(soundness_.doubt());
 }
 
 Replica::~Replica() {
@@ -76,7 +82,10 @@ partition::ApplyListeners Replica::ListenersOf(const std::shared_ptr<Slot>& slot
                 if (slot->replica != nullptr)
                   slot->replica->hooks_.expiry_moved(data_key, from, to);
               },
-          .digest = [](raft::Index, uint64_t) {},
+          .digest =
+              [slot] {
+                if (slot->replica != nullptr) slot->replica->DigestApplied();
+              },
           .pin =
               [slot](const command::Pin& pin) {
                 if (slot->replica != nullptr) slot->replica->backups().Applied(pin);
@@ -89,6 +98,10 @@ partition::ApplyListeners Replica::ListenersOf(const std::shared_ptr<Slot>& slot
               [slot](absl::Span<const raft::Entry> entries) {
                 return slot->replica != nullptr ? slot->replica->AdmitToChunk(entries)
                                                 : entries.size();
+              },
+          .stalled =
+              [slot](const raft::Entry& entry, const absl::Status& why) {
+                if (slot->replica != nullptr) slot->replica->ApplyStalled(entry, why);
               }};
 }
 
@@ -116,7 +129,10 @@ raft::Group::Hooks Replica::GroupHooks() {
 // --------------------------------------------------------------------- events
 
 void Replica::Step(raft::Message message) {
-  if (message.type == raft::MessageType::kTimeoutNow) handed_over_by_ = message.from;
+  if (message.type == raft::MessageType::kTimeoutNow) {
+    if (unloaded_) return;
+    handed_over_by_ = message.from;
+  }
   if (!stopped()) group_.Step(std::move(message));
 }
 
@@ -161,9 +177,11 @@ void Replica::RoleChanged() {
     leader_term_ = raft().term();
     reign_ = {};
     ready_index_ = raft().last_index();
+    led_since_ = env_.clock->Monotonic();
     ++env_.metrics->elections_won;
   }
   was_leader_ = leads;
+  UpdateShunned();
   hooks_.changed();
 }
 
@@ -202,6 +220,7 @@ void Replica::Failed(absl::Status why) {
 }
 
 void Replica::Apply(std::vector<raft::Entry> entries, absl::AnyInvocable<void(absl::Status)> done) {
+  if (unloaded_) return group_.SetStalled(true);
   if (machine_ == nullptr) {
     // Raft gives entries only after the log's start, which a snapshot sets.
     return std::move(done)(absl::DataLossError("entries committed before any snapshot"));
@@ -257,6 +276,13 @@ void Replica::RaiseOldVersion() {
   ready_index_ = raft().last_index();
 }
 
+void Replica::ServeIfCaughtUp() {
+  if (!CaughtUpAsLeader() || HasOldVersion() || shunned_) return;
+  clock_.BecomeLeader(env_.clock->Monotonic());
+  serving_ = true;
+  hooks_.changed();
+}
+
 void Replica::AfterApply() {
   if (stopped()) return;  // While the apply was under way.
   FitLimitsToShare();
@@ -266,11 +292,7 @@ void Replica::AfterApply() {
   DropOverwritten(applied.index);
   queue_.Applied(applied.index);
   RaiseOldVersion();
-  if (CaughtUpAsLeader() && !HasOldVersion()) {
-    clock_.BecomeLeader(env_.clock->Monotonic());
-    serving_ = true;
-    hooks_.changed();
-  }
+  ServeIfCaughtUp();
   if (serving_ && !machine_->outbox().empty()) hooks_.deliver();
   reads_.RunWaiting();
   if (!stream_waits_.empty()) stream_waits_.Applied(machine_->tallies());
@@ -300,38 +322,39 @@ void Replica::ConfigurationChanged() {
 
 // ------------------------------------------------------------------ snapshots
 
-bool Replica::WantsSnapshot(const raft::SnapshotMeta& meta) const {
-  return !stopped() && raft().WantsSnapshot(meta);
-}
-
 Footprint Replica::footprint() const {
   Footprint rows = replacing_ ? arriving_ : Footprint();
   if (machine_ != nullptr) rows.Add(Footprint::Of(*machine_));
+  if (unloaded_) rows.Add(*unloaded_);
   return rows;
 }
 
 bool Replica::Occupies(const storage::BucketRange& buckets) const {
   return Overlap(arriving_.buckets, buckets) ||
+         (unloaded_ && Overlap(unloaded_->buckets, buckets)) ||
          (machine_ != nullptr && Overlap(machine_->buckets(), buckets));
 }
 
-void Replica::Install(const raft::SnapshotMeta& meta, Footprint rows,
+void Replica::Install(const raft::SnapshotMeta& meta, bool repairs, Footprint rows,
                       std::unique_ptr<storage::Installer> installer,
                       std::function<void(absl::Status)> done) {
   // Shared: the group keeps `ready` until nothing is under way.
   const std::shared_ptr<storage::Installer> shared = std::move(installer);
-  Replace(
-      meta, std::move(rows), [shared](storage::Done then) { shared->Commit(std::move(then)); },
-      std::move(done));
+  const auto commit = [this, shared](storage::Done then) {
+    soundness_.WillInstall();
+    shared->Commit(std::move(then));
+  };
+  Replace(meta, repairs, std::move(rows), commit, std::move(done));
 }
 
-void Replica::Replace(const raft::SnapshotMeta& meta, Footprint rows,
+void Replica::Replace(const raft::SnapshotMeta& meta, bool repairs, Footprint rows,
                       std::function<void(storage::Done)> commit,
                       std::function<void(absl::Status)> done) {
   if (installing_) return done(absl::FailedPreconditionError("another state is being installed"));
   const auto loaded = [this, meta, done](Machine machine) {
     installing_ = false;
     if (!machine.ok()) {
+      if (soundness_.unreadable()) env_.faults->NoteRelapse();
       Failed(machine.status());
       return done(machine.status());
     }
@@ -340,7 +363,10 @@ void Replica::Replace(const raft::SnapshotMeta& meta, Footprint rows,
     replacing_ = false;
     arriving_ = {};
     clock_.ObserveApplied();
+    RowsReplaced(meta.index);
     group_.FinishInstall(meta);
+    EndWaitForRepair();
+    UpdateShunned();
     hooks_.changed();
     done(absl::OkStatus());
   };
@@ -362,11 +388,11 @@ void Replica::Replace(const raft::SnapshotMeta& meta, Footprint rows,
   };
   installing_ = true;  // Before the call, in which the install may already end.
   Footprint before = std::exchange(arriving_, std::move(rows));
-  const bool begun = group_.BeginInstall(meta, lifetime_.Guard([this, commit, committed] {
+  const auto ready = [this, commit, committed] {
     replacing_ = true;
     commit(lifetime_.Guard(committed));
-  }));
-  if (begun) return;
+  };
+  if (group_.BeginInstall(meta, lifetime_.Guard(ready), repairs)) return;
   installing_ = false;
   arriving_ = std::move(before);
   done(absl::FailedPreconditionError("the snapshot brings nothing new"));
@@ -397,7 +423,14 @@ void Replica::Describe(api::ReplicaStatus* status) const {
   if (machine_ != nullptr) {
     status->set_stamp(machine_->applied().stamp);
     status->set_command_version(machine_->version());
+    if (const partition::Stamp checked = soundness_.verdict().checked_at(); checked != 0) {
+      status->set_checked_age_s((std::max(LogNow(), checked) - checked) / 1'000'000);
+    }
   }
+  status->set_doubt(soundness_.doubt());
+  status->set_unreadable(soundness_.unreadable());
+  status->set_checked_index(soundness_.verdict().index());
+  status->set_checking(soundness_.checking);
   if (stopped()) status->set_failure(std::string(failure_.message()));
   if (stopped_before_ == 0) return;
   status->set_stopped_before(stopped_before_);

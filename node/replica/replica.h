@@ -26,11 +26,13 @@
 #include "node/environment/environment.h"
 #include "node/environment/lifetime.h"
 #include "node/environment/metrics.h"
+#include "node/replica/digests.h"
 #include "node/replica/footprint.h"
 #include "node/replica/group_clock.h"
 #include "node/replica/item_queue.h"
 #include "node/replica/membership.h"
 #include "node/replica/reads.h"
+#include "node/replica/soundness.h"
 #include "node/replica/stream_waits.h"
 #include "partition/auth/session_owner.h"
 #include "partition/commands/command_traits.h"
@@ -66,8 +68,9 @@ using ProposedDone = absl::AnyInvocable<void(const Proposed&)>;
 class Replica final : public raft::StateMachine {
  public:
   struct Hooks {
-    std::function<void()> dirty;    // Pump() me soon.
-    std::function<void()> changed;  // Role, leader, members, tables or map.
+    std::function<void()> dirty;         // Pump() me soon.
+    std::function<void()> changed;       // Role, leader, members, tables or map.
+    std::function<void()> rows_changed;  // Its soundness or its digests.
     // See partition::ApplyListeners.
     std::function<void(std::string_view data_key, uint64_t from, uint64_t to)> expiry_moved;
     // These transactions hold items that a request needs: asks for their decisions and applies
@@ -88,6 +91,10 @@ class Replica final : public raft::StateMachine {
     raft::InitialState initial;
     bool fresh = false;
     std::unique_ptr<partition::StateMachine> machine;  // Null: uninitialised.
+    peer::StoredCheck check;
+    // Without a machine: the replica has a log and these rows, but cannot read enough of them. It
+    // then only votes, until it is repaired.
+    std::optional<Footprint> unloaded;
   };
   using Machine = absl::StatusOr<std::unique_ptr<partition::StateMachine>>;
 
@@ -199,7 +206,7 @@ class Replica final : public raft::StateMachine {
   static void SetCovered(storage::BucketRange buckets, api::Reply& reply);
   void Refuse(api::Code code, const std::string& why, ReplyDone& done) const;
   void NotLeader(ReplyDone& done) const;
-  bool Unusable(ReplyDone& done) const;         // Answers if stopped, uninitialised or too old.
+  bool Unusable(ReplyDone& done) const;         // Answers if it serves no request at all.
   bool RefusedForPages(ReplyDone& done) const;  // Answers if too many pages are being read.
   void ReadFailed(const absl::Status& why, ReplyDone& done);
 
@@ -219,9 +226,6 @@ class Replica final : public raft::StateMachine {
   // Hands leadership to the fittest such voter. False: there is none.
   bool StepAside(Heir heir);
   bool OthersCanElect() const;  // Without this leader's vote.
-  // Reading a snapshot found damage in the state here. No request fails by that, but while this
-  // replica leads, no other one can get the group's state.
-  void FoundDamaged(const absl::Status& why);
   void AddReplica(Membership::Addition addition, Membership::Done done) {
     membership_.Add(addition, std::move(done));
   }
@@ -230,6 +234,17 @@ class Replica final : public raft::StateMachine {
   void Retire();
   // Stops the replica, because it may have forgotten what it acknowledged.
   void SetAside();
+
+  // --- unreadable and differing rows (node/checks/DESIGN.md)
+  // Call it for every failed read of the group's rows. It ignores other errors than DataLoss.
+  void FoundDamaged(const absl::Status& why);
+  void MindRows();  // Call it about once a second, and after `changed` and `rows_changed`.
+  void TakeVerdict(const peer::Verdict& verdict);
+  peer::ReadDigestResult DigestAt(raft::Index index, peer::ReadDigest::Need need);
+  Soundness& soundness() { return soundness_; }
+  const Soundness& soundness() const { return soundness_; }
+  Digests& digests() { return digests_; }
+  bool has_state() const { return machine_ != nullptr || unloaded_.has_value(); }
 
   // --- splits
   const partition::Lineage& lineage() const;  // Requires machine().
@@ -256,10 +271,12 @@ class Replica final : public raft::StateMachine {
   bool installing() const { return installing_ && !group_.failed(); }  // Also at its birth.
   // The engine may hold a snapshot's rows, while machine() is still the old one.
   bool replacing() const { return replacing_; }
-  bool WantsSnapshot(const raft::SnapshotMeta& meta) const;
+  // Null: it takes the snapshot. Ask again for each chunk: the replica applies nothing while one
+  // that `repairs` is on its way.
+  const char* WhyNoSnapshot(const raft::SnapshotMeta& meta, bool repairs);
   // Replaces the whole state with a received snapshot. `rows` are those that the installer
   // replaces.
-  void Install(const raft::SnapshotMeta& meta, Footprint rows,
+  void Install(const raft::SnapshotMeta& meta, bool repairs, Footprint rows,
                std::unique_ptr<storage::Installer> installer,
                std::function<void(absl::Status)> done);
   void SnapshotBegun(raft::ReplicaId to, raft::Index index) { group_.SnapshotBegun(to, index); }
@@ -284,6 +301,7 @@ class Replica final : public raft::StateMachine {
   bool poisoned() const { return stopped_before_ != 0; }
   const GroupClock& clock() const { return clock_; }
   partition::Stamp LogNow() const { return clock_.Now(); }
+  bool held_by_backup() const;
   size_t waiting_for_items() const { return queue_.waiting(); }
   size_t pending() const { return proposals_.size(); }
 
@@ -320,6 +338,7 @@ class Replica final : public raft::StateMachine {
   void RoleChanged();
   size_t AdmitToChunk(absl::Span<const raft::Entry> entries);
   void AfterApply();
+  void ServeIfCaughtUp();
   bool CaughtUpAsLeader() const;  // False again once it serves.
   bool HasOldVersion() const;     // Too old to serve. Requires a state machine.
   // A leader with such a version proposes the lowest served one, and nothing else.
@@ -330,8 +349,25 @@ class Replica final : public raft::StateMachine {
   void Failed(absl::Status why);
   void Stop(absl::Status why);
   // Takes a new state, once `commit` has made its rows durable.
-  void Replace(const raft::SnapshotMeta& meta, Footprint rows,
+  void Replace(const raft::SnapshotMeta& meta, bool repairs, Footprint rows,
                std::function<void(storage::Done)> commit, std::function<void(absl::Status)> done);
+
+  // --- replica_damage.cc
+  bool MaySkip(const raft::Entry& entry) const;
+  void ApplyStalled(const raft::Entry& entry, const absl::Status& why);
+  void ApplyAgain(Micros now);
+  bool LeadsAsLastResort() const;
+  void UpdateShunned();
+  std::string WhyShunned() const;
+  bool MayGiveUp(raft::NodeId node) const;  // Whether the voter there may be removed.
+  void EndWaitForRepair();
+  void RowsReplaced(raft::Index index);
+
+  // --- replica_digests.cc
+  void DigestApplied();
+  void BeginDigest(raft::NodeId source_node, ReplyDone done);
+  void ReadComparedRows(const Digests::Run& run, const api::DigestRequest::Rows& asked,
+                        ReplyDone done);
 
   // --- replica_leadership.cc
   bool LetsOthersCampaign(Micros now) const;
@@ -362,6 +398,11 @@ class Replica final : public raft::StateMachine {
   // True: it has taken `done`.
   bool WaitsForItem(const api::WriteRequest& request, const auth::SessionIds& ids,
                     const command::Write& write, ReplyDone& done);
+  // Likewise. An entry that cannot be applied would stall the group.
+  bool ReadsItemFirst(const api::WriteRequest& request, const auth::SessionIds& ids,
+                      const command::Write& write, ReplyDone& done);
+  std::unique_ptr<HeldWrite> Hold(const api::WriteRequest& request, const auth::SessionIds& ids,
+                                  const command::Write& write, ReplyDone& done) const;
   void WriteInTurn(HeldWrite& held);
   void NoteEndOfLocks(const command::Transact& transact);
 
@@ -408,6 +449,7 @@ class Replica final : public raft::StateMachine {
 
   // --- backups.cc
   Backups& backups();
+  void DropPins();  // Their views have the rows from before a repair.
 
   // --- replies
   // Wraps `done`, so that an OK reply names the buckets that the group owns now. Call it in the
@@ -431,7 +473,16 @@ class Replica final : public raft::StateMachine {
   bool was_member_ = false;
   bool removed_ = false;
 
+  Soundness soundness_;
+  Digests digests_{env_, &soundness_, [this](const absl::Status& why) { FoundDamaged(why); }};
+  std::optional<Footprint> unloaded_;  // See Start.
+  bool shunned_ = false;               // It serves no request, on account of its rows.
+  raft::Index stalled_at_ = 0;         // This entry needs an unreadable row.
+  Micros apply_again_at_ = 0;          // 0: no Apply waits for Resume.
+  Micros awaits_repair_until_ = 0;     // 0: it applies entries.
+
   bool was_leader_ = false;
+  Micros led_since_ = 0;
   bool serving_ = false;
   raft::Index ready_index_ = 0;  // Serving once this is applied.
   raft::Term leader_term_ = 0;
@@ -441,7 +492,6 @@ class Replica final : public raft::StateMachine {
   raft::Index shift_index_ = 0;         // Of a repair of log time that is under way. 0: none.
   raft::ReplicaId handed_over_by_ = 0;  // In the last transfer to this replica.
   Micros next_hand_over_ = 0;
-  Micros next_damage_hand_over_ = 0;
   Micros gathered_applied_at_ = 0;
 
   std::deque<Proposal> proposals_;  // By index; all of leader_term_.

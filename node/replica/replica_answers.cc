@@ -51,6 +51,7 @@ void Replica::LookForAnswer(const api::Session& session, storage::Bucket bucket,
   using Rows = std::vector<std::optional<std::string>>;
   auto answer = [this, bucket, is_new = machine_->IsNew(session), refusal = std::move(refusal),
                  done = std::move(done)](const absl::StatusOr<Rows>& rows) mutable {
+    FoundDamaged(rows.status());
     if (Unusable(done)) return;
     const auto stored = [](const auto& row) { return row.has_value(); };
     // After a split, the answer is with the other half.

@@ -12,12 +12,12 @@
 namespace fastpath::node {
 namespace {
 
-constexpr Micros kDamagePause_us = 10'000'000;  // The next leader's state may be damaged too.
-
 // The reasons against a leader, the weightiest first. All nodes compare them alike, so a group that
 // goes to a lesser handicap does not come back.
 struct Handicap {
+  bool misleads = false;  // Its rows are outvoted, or it cannot apply its log.
   bool unable = false;
+  Flaw rows = Flaw::kNone;
   Fullness disk = Fullness::kRoom;
   bool cut_off = false;
   bool skewed = false;
@@ -26,9 +26,11 @@ struct Handicap {
   auto operator<=>(const Handicap&) const = default;
 };
 
-Handicap HandicapOf(Transport::Wish wish, Fullness disk, bool skewed) {
+Handicap HandicapOf(Transport::Wish wish, Flaw rows, Fullness disk, bool skewed) {
   using Burden = Transport::Burden;
-  return {.unable = wish.burden >= Burden::kStarting,
+  return {.misleads = rows >= Flaw::kOutvoted,
+          .unable = wish.burden >= Burden::kStarting,
+          .rows = rows,
           .disk = disk,
           .cut_off = wish.burden == Burden::kCutOff,
           .skewed = skewed,
@@ -39,7 +41,8 @@ Handicap HandicapOf(Transport::Wish wish, Fullness disk, bool skewed) {
 
 // Without ticks a follower does not campaign. The wait gives every other voter two tries.
 bool Replica::LetsOthersCampaign(Micros now) const {
-  if (leader() || clock_.MayLead(0)) return false;
+  if (unloaded_) return true;
+  if (leader() || (clock_.MayLead(0) && !shunned_)) return false;
   const raft::Options& options = env_.options->raft;
   return now - raft().next_deadline() <
          2 * options.election_timeout_max - options.election_timeout_min;
@@ -61,6 +64,10 @@ absl::Status Replica::TransferTo(raft::NodeId node) {
     if (env_.transport->DiskFull(node)) {
       return absl::FailedPreconditionError(absl::StrCat("the disk of node ", node, " is full"));
     }
+    if (soundness_.FlawOf(voter.replica) > soundness_.FlawOf(id_)) {
+      return absl::FailedPreconditionError(
+          absl::StrCat("the rows on node ", node, " are unreadable, or differ from the others"));
+    }
     return group_.TransferLeadership(voter.replica);
   }
   return absl::InvalidArgumentError(absl::StrCat("node ", node, " has no voter of this group"));
@@ -70,9 +77,10 @@ bool Replica::StepAside(Heir heir) {
   using Progress = raft::Raft::Progress;
   clock_.RefreshIfDue(env_.clock->Monotonic());
   const Transport& transport = *env_.transport;
-  const Handicap own = HandicapOf(transport.wish(), env_.space->fullness(), !clock_.MayLead(0));
+  const Handicap own = HandicapOf(transport.wish(), soundness_.FlawOf(id_), env_.space->fullness(),
+                                  !clock_.MayLead(0));
   const auto all = raft().progress();
-  // The last leader may have handed over because it could not read that snapshot.
+  // The next leader would begin that snapshot anew.
   const bool copying = std::ranges::any_of(all, [&](const Progress& each) {
     return each.active && each.needs_snapshot && !transport.DiskFull(each.member.node);
   });
@@ -94,7 +102,8 @@ bool Replica::StepAside(Heir heir) {
     const raft::NodeId node = each.member.node;
     const Transport::Wish wish = transport.WishOf(node);
     if (!each.voter || !each.active || wish.stops) continue;
-    Handicap handicap = HandicapOf(wish, transport.FullnessOf(node), clock_.IsOff(node));
+    Handicap handicap = HandicapOf(wish, soundness_.FlawOf(each.member.replica),
+                                   transport.FullnessOf(node), clock_.IsOff(node));
     handicap.unable = handicap.unable || each.needs_snapshot;
     if (!fits(each, handicap)) continue;
     if (best == nullptr || handicap < least || (handicap == least && each.match > best->match)) {
@@ -110,16 +119,6 @@ bool Replica::OthersCanElect() const {
       raft().progress(),
       [](const raft::Raft::Progress& each) { return each.voter && each.active; });
   return 2 * others > raft().configuration().voters.size();
-}
-
-// The replica goes on as a follower: if another member is lost, its vote may be needed.
-void Replica::FoundDamaged(const absl::Status& why) {
-  const Micros now = env_.clock->Monotonic();
-  if (stopped() || !leader() || now < next_damage_hand_over_) return;
-  next_damage_hand_over_ = now + kDamagePause_us;
-  spdlog::error("state_damaged {} replica={} reason=\"{}\"", ShownField(*this), id_,
-                std::string(why.message()));
-  StepAside(Heir::kAny);
 }
 
 }  // namespace fastpath::node

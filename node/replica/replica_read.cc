@@ -12,7 +12,7 @@ namespace fastpath::node {
 // need not be checked again afterwards.
 bool Replica::GetAtOnce(const api::GetRequest& request, const std::string& row_key, Micros now,
                         api::Reply& reply) {
-  if (stopped() || machine_ == nullptr || replacing_) return false;
+  if (stopped() || machine_ == nullptr || replacing_ || shunned_) return false;
   if (request.eventual()) {
     if (machine_->applied().stamp < request.min_stamp()) return false;
   } else {
@@ -46,18 +46,6 @@ ReplyDone Replica::Covering(ReplyDone done) const {
 void Replica::SetCovered(storage::BucketRange buckets, api::Reply& reply) {
   reply.mutable_covered()->set_first(buckets.empty ? 1 : buckets.first);
   reply.mutable_covered()->set_last(buckets.empty ? 0 : buckets.last);
-}
-
-// A replica whose state is damaged stops, so that another leads and answers.
-void Replica::ReadFailed(const absl::Status& why, ReplyDone& done) {
-  if (!absl::IsDataLoss(why)) {
-    const api::Code code = absl::IsResourceExhausted(why) ? api::OVERLOADED
-                           : absl::IsUnavailable(why)     ? api::NOT_READY
-                                                          : api::INTERNAL;
-    return Refuse(code, std::string(why.message()), done);
-  }
-  Failed(why);
-  Unusable(done);
 }
 
 void Replica::AdvanceIdleTime() {

@@ -1,7 +1,6 @@
 // A replica's part in a split, as the parent and as the child (node/DESIGN.md "Splits").
 #include <utility>
 
-#include "node/replica/backups.h"
 #include "node/replica/replica.h"
 #include "partition/protocol/group_id.h"
 #include "partition/state/group_state.h"
@@ -18,7 +17,10 @@ const partition::Lineage& Replica::lineage() const { return machine_->state().ca
 uint32_t Replica::applied_id() const { return GroupIdOf(group_id_, lineage().splits()); }
 
 const char* Replica::WhySplitWaits() const {
-  if (backups_ != nullptr && backups_->holding()) return "a backup holds the group";
+  if (held_by_backup()) return "a backup holds the group";
+  // The child would not inherit the doubts.
+  if (soundness_.HasDoubts()) return "the group's replicas differ";
+  if (soundness_.unreadable()) return "the group's leader cannot read all its rows";
   const bool settled =
       membership_.idle() && !membership_.changing() && raft().configuration().learners.empty();
   return settled ? nullptr : "the group's members are changing";
@@ -50,7 +52,8 @@ void Replica::BeBorn(const api::GroupDescriptor& self, Footprint rows, bool camp
   const raft::SnapshotMeta meta{partition::kBirthIndex, partition::kBirthTerm,
                                 partition::ConfigurationOf(self)};
   Replace(
-      meta, std::move(rows), [this](storage::Done done) { FlushEngine(std::move(done)); },
+      meta, /*repairs=*/false, std::move(rows),
+      [this](storage::Done done) { FlushEngine(std::move(done)); },
       [this, campaigns](const absl::Status& born) {
         if (!born.ok() || !campaigns) return;
         campaign_until_ = env_.clock->Monotonic() + 2 * env_.options->raft.election_timeout_max;

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/replica/refusal.h"
 #include "node/replica/replica.h"
+#include "partition/apply/write.h"
 #include "partition/commands/command_traits.h"
 #include "partition/state/admission.h"
 #include "partition/state/group_state.h"
@@ -68,6 +69,28 @@ struct Replica::HeldWrite {
   ReplyDone done;
 };
 
+std::unique_ptr<Replica::HeldWrite> Replica::Hold(const api::WriteRequest& request,
+                                                  const auth::SessionIds& ids,
+                                                  const command::Write& write,
+                                                  ReplyDone& done) const {
+  const uint64_t revision = machine_->FindTable(request.table())->revision();
+  return std::make_unique<HeldWrite>(
+      HeldWrite{request, ids, write.space(), revision, std::move(done)});
+}
+
+bool Replica::ReadsItemFirst(const api::WriteRequest& request, const auth::SessionIds& ids,
+                             const command::Write& write, ReplyDone& done) {
+  if (!partition::AsksForItem(*machine_->FindTable(request.table()), write)) return false;
+  std::vector<std::string> items;
+  AddItemOf(machine_->state().catalog, write, items);
+  if (items.empty()) return false;
+  auto read = [this, held = Hold(request, ids, write, done)](const auto& row) {
+    row.ok() ? WriteInTurn(*held) : ReadFailed(row.status(), held->done);
+  };
+  env_.engine->Get(std::move(items[0]), lifetime_.Guard(std::move(read)));
+  return true;
+}
+
 bool Replica::WaitsForItem(const api::WriteRequest& request, const auth::SessionIds& ids,
                            const command::Write& write, ReplyDone& done) {
   const partition::GroupState& state = machine_->state();
@@ -82,9 +105,7 @@ bool Replica::WaitsForItem(const api::WriteRequest& request, const auth::Session
     Refuse(api::CONFLICT, "a transaction holds the item, and too many writes wait", done);
     return true;
   }
-  auto held = std::make_unique<HeldWrite>(
-      HeldWrite{request, ids, write.space(), machine_->FindTable(request.table())->revision(),
-                std::move(done)});
+  auto held = Hold(request, ids, write, done);
   // Shared locks overlap, so no release would let it pass the older ones.
   const partition::Lock* lock = state.locks.Find(items[0]);
   const partition::Stamp since = lock != nullptr && lock->shared() ? 0 : clock_.MedianWall();

@@ -68,6 +68,7 @@ void Replica::Write(const api::WriteRequest& request, const auth::SessionIds& id
   }
   if (RefusedAsTooFarAhead(request.session(), done)) return;
   if (WaitsForItem(request, ids, scratch->write(), done)) return;
+  if (soundness_.unreadable() && ReadsItemFirst(request, ids, scratch->write(), done)) return;
   BindWrite(ids, *scratch->mutable_write()->mutable_session());
   ProposeWrite(scratch, std::move(done));
 }
@@ -273,6 +274,10 @@ bool Replica::Unusable(ReplyDone& done) const {
            done);
     return true;
   }
+  if (shunned_) {
+    Refuse(api::NOT_READY, WhyShunned(), done);
+    return true;
+  }
   if (machine_ == nullptr || replacing_) {
     Refuse(api::NOT_READY, absl::StrCat(ShownName(*this), " is still being copied here"), done);
     return true;
@@ -285,28 +290,6 @@ bool Replica::Unusable(ReplyDone& done) const {
     return true;
   }
   return false;
-}
-
-void Replica::Digest(const api::DigestRequest& request, ReplyDone done) {
-  if (Unusable(done)) return;
-  if (request.index() == 0) {
-    command::Command command;
-    command.mutable_digest();
-    const raft::Index next = raft().last_index() + 1;
-    return Propose(&command, [this, next, done = std::move(done)](const Proposed& result) mutable {
-      if (result.code == api::NOT_LEADER) return NotLeader(done);
-      if (result.code != api::OK) return Refuse(result.code, result.message, done);
-      api::Reply reply;
-      reply.mutable_digest()->set_index(next);
-      std::move(done)(reply);
-    });
-  }
-  const auto digest = machine_->digest_at(request.index());
-  if (!digest) return Refuse(api::NOT_READY, "no digest at that index here (yet)", done);
-  api::Reply reply;
-  reply.mutable_digest()->set_index(request.index());
-  reply.mutable_digest()->set_digest(*digest);
-  std::move(done)(reply);
 }
 
 }  // namespace fastpath::node

@@ -1,6 +1,7 @@
 // Shard::Recover: makes replicas from what the engine and the log hold.
 #include <spdlog/spdlog.h>
 
+#include <map>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -9,6 +10,7 @@
 #include "node/shard/shard.h"
 #include "partition/catalog/catalog.h"
 #include "partition/protocol/group_id.h"
+#include "partition/state/group_state.h"
 #include "raft/codec.h"
 #include "storage/applied_rows.h"
 #include "storage/keys.h"
@@ -83,10 +85,17 @@ absl::StatusOr<raft::InitialState> Join(const AppliedRow& applied, storage::Raft
 
 }  // namespace
 
-// Steps: destroyed rows, applied rows, one group at a time, and the buckets of refused groups.
+// Steps: the rows of destroyed replicas and of checks, applied rows, one group at a time, and the
+// buckets of refused groups.
 struct Shard::Recovery : std::enable_shared_from_this<Shard::Recovery> {
   Recovery(Shard* shard_in, Recovered log_in, std::function<void(absl::Status)> done_in)
       : shard(shard_in), env(shard_in->env_), log(std::move(log_in)), done(std::move(done_in)) {}
+
+  // A group's state, as far as its catalog tells.
+  struct Known {
+    api::GroupDescriptor self;
+    Footprint rows;
+  };
 
   template <typename F>
   auto Guard(F f) {  // Ends with the shard; keeps the recovery alive.
@@ -112,6 +121,18 @@ struct Shard::Recovery : std::enable_shared_from_this<Shard::Recovery> {
                          const auto group = static_cast<raft::GroupId>(
                              storage::GetBig(std::string_view(key).substr(key.size() - 4)));
                          shard->destroyed_[group] = DecodeDestroyed(value);
+                       }
+                       ReadChecks();
+                     }));
+  }
+
+  void ReadChecks() {
+    env.engine->Scan(StoredCheckKeys(), {.limit_rows = 100'000, .limit_bytes = 16u << 20},
+                     Guard([this](absl::StatusOr<storage::ScanResult> rows) {
+                       if (!rows.ok()) return done(rows.status());
+                       for (const auto& [key, value] : rows->rows) {
+                         if (checks[key].ParseFromString(value)) continue;
+                         return done(absl::DataLossError("the row of a check does not parse"));
                        }
                        ReadGroups();
                      }));
@@ -142,49 +163,68 @@ struct Shard::Recovery : std::enable_shared_from_this<Shard::Recovery> {
     if (next == groups.size()) return ReadRefusedFrom(0);
     const auto& [group, applied] = groups[next];
     auto slot = std::make_shared<Replica::Slot>();
-    Replica::LoadMachine(group, env.engine, slot, Guard([this, slot](Replica::Machine machine) {
-                           const auto& [group, applied] = groups[next++];
-                           std::optional<uint32_t> shown;
-                           if (machine.ok()) shown = GroupIdOf((*machine)->descriptor());
-                           const absl::Status started =
-                               StartGroup(group, applied, slot, std::move(machine));
-                           if (absl::IsDataLoss(started)) {
-                             Refuse(group, std::string(started.message()), shown);
-                           } else if (!started.ok()) {
-                             return done(started);
-                           }
-                           GoOn([this] { LoadNext(); });
-                         }));
+    Replica::LoadMachine(
+        group, env.engine, slot, Guard([this, slot](Replica::Machine machine) {
+          const auto& [group, applied] = groups[next];
+          if (absl::IsDataLoss(machine.status()) && applied.configuration.voters.size() > 1) {
+            return LoadCatalog(machine.status());
+          }
+          if (!machine.ok()) return Started(machine.status(), std::nullopt);
+          const Known known{(*machine)->descriptor(), Footprint::Of(**machine)};
+          Started(StartGroup({.machine = *std::move(machine)}, known, slot), GroupIdOf(known.self));
+        }));
   }
 
-  absl::Status StartGroup(raft::GroupId group, const AppliedRow& applied,
-                          std::shared_ptr<Replica::Slot> slot, Replica::Machine machine) {
-    if (!machine.ok()) return machine.status();
+  // The catalog tells which rows a repair must replace.
+  void LoadCatalog(const absl::Status& damage) {
+    auto loaded = [this, damage](absl::StatusOr<partition::GroupState> state) {
+      if (!state.ok()) return Started(damage, std::nullopt);
+      const partition::Catalog& catalog = state->catalog;
+      const Known known{catalog.Descriptor(state->applied.configuration),
+                        {catalog.buckets(), catalog.spaces()}};
+      const absl::Status started = StartGroup({.unloaded = known.rows}, known, nullptr);
+      if (Replica* replica = shard->Find(catalog.group())) replica->FoundDamaged(damage);
+      Started(started, GroupIdOf(known.self));
+    };
+    partition::LoadGroupCatalog(groups[next].first, env.engine, Guard(std::move(loaded)));
+  }
+
+  void Started(const absl::Status& started, std::optional<uint32_t> shown) {
+    const raft::GroupId group = groups[next++].first;
+    if (absl::IsDataLoss(started)) {
+      Refuse(group, std::string(started.message()), shown);
+    } else if (!started.ok()) {
+      return done(started);
+    }
+    GoOn([this] { LoadNext(); });
+  }
+
+  absl::Status StartGroup(Replica::Start start, const Known& known,
+                          std::shared_ptr<Replica::Slot> slot) {
+    const auto& [group, applied] = groups[next];
     auto node = log.extract(group);
     storage::RaftLog::Recovered found;
     if (!node.empty()) found = std::move(node.mapped());
     const raft::ReplicaId id = OwnReplica(applied, found, env.identity->node);
-    if (id == 0) return EraseRemoved(group, applied, **machine);
+    if (id == 0) return EraseRemoved(group, applied, known);
     // The replica was removed before its parent split here, and the node ended before it was
     // erased.
     if (const auto gone = shard->destroyed_.find(group);
         gone != shard->destroyed_.end() && id <= gone->second) {
-      shard->Erase(group, gone->second, Footprint::Of(**machine),
-                   GroupIdOf((*machine)->descriptor()));
+      shard->Erase(group, gone->second, known.rows, GroupIdOf(known.self));
       return absl::OkStatus();
     }
     const bool fresh = found.hard_state == raft::HardState{};  // Never voted, never led.
     bool discard = false;
     auto initial = Join(applied, std::move(found), discard);
     // Only a new cluster and a split make states that no leader has sent.
-    const bool newborn =
-        applied.index == partition::kBirthIndex && (*machine)->descriptor().born_from() != 0;
+    const bool newborn = applied.index == partition::kBirthIndex && known.self.born_from() != 0;
     if (fresh && !newborn && applied.configuration.voters.size() > 1) {
       initial = absl::DataLossError("the engine has a state, but the log has nothing");
     }
     if (!initial.ok()) {
       shard->outdated_.insert(group);
-      shard->unused_rows_[group] = Footprint::Of(**machine);
+      shard->unused_rows_[group] = known.rows;
       return initial.status();
     }
     if (discard) {
@@ -195,21 +235,24 @@ struct Shard::Recovery : std::enable_shared_from_this<Shard::Recovery> {
                        if (!status.ok()) shard->hooks_.node_failed(std::move(status));
                      }));
     }
-    shard->StartReplica({group, id, *std::move(initial), fresh, *std::move(machine)},
-                        std::move(slot));
+    start.group = group;
+    start.id = id;
+    start.initial = *std::move(initial);
+    start.fresh = fresh;
+    start.check = std::move(checks[StoredCheckKey(group)]);
+    shard->StartReplica(std::move(start), std::move(slot));
     return absl::OkStatus();
   }
 
   // The replica applied its own removal, and the node ended before it was destroyed. Its id is not
   // known any more, but that of the voter that replaced it is higher.
-  absl::Status EraseRemoved(raft::GroupId group, const AppliedRow& applied,
-                            const partition::StateMachine& machine) {
+  absl::Status EraseRemoved(raft::GroupId group, const AppliedRow& applied, const Known& known) {
     raft::ReplicaId newest = 0;
     for (const raft::Member& voter : applied.configuration.voters) {
       newest = std::max(newest, voter.replica);
     }
     if (newest == 0) return absl::DataLossError("the group's state names no voter");
-    shard->Erase(group, newest, Footprint::Of(machine), GroupIdOf(machine.descriptor()));
+    shard->Erase(group, newest, known.rows, GroupIdOf(known.self));
     return absl::OkStatus();
   }
 
@@ -248,6 +291,7 @@ struct Shard::Recovery : std::enable_shared_from_this<Shard::Recovery> {
   Recovered log;
   std::function<void(absl::Status)> done;
   std::vector<std::pair<raft::GroupId, AppliedRow>> groups;
+  std::map<std::string, peer::StoredCheck> checks;  // By their keys.
   size_t next = 0;
 };
 

@@ -106,6 +106,7 @@ Replica::Hooks Shard::HooksOf(raft::GroupId group) {
   return {
       .dirty = [this, group] { MarkDirty(group); },
       .changed = [this, group] { PostChanged(group); },
+      .rows_changed = [this, group] { hooks_.rows_changed(group); },
       .expiry_moved = [this, group](std::string_view data_key, uint64_t from,
                                     uint64_t to) { purge_.Moved(group, data_key, from, to); },
       .settle =
@@ -505,6 +506,14 @@ bool Shard::HasRemains(raft::GroupId group) const {
          outdated_.contains(group) || aside_.contains(group);
 }
 
+bool Shard::KnowsAllRows() const {
+  const auto settled = [](const auto& entry) {
+    return entry.second->MayBeErased() && !entry.second->stopped();
+  };
+  return refused_.empty() && outdated_.empty() && aside_.empty() &&
+         std::ranges::all_of(replicas_, settled);
+}
+
 std::unique_ptr<Replica> Shard::Remove(raft::GroupId group) {
   const auto found = replicas_.find(group);
   found->second->Retire();
@@ -522,8 +531,8 @@ void Shard::Destroy(raft::GroupId group) {
   const std::unique_ptr<Replica> replica = Remove(group);
   // A replica without a state has acknowledged nothing. Its id may still be added, if the entry
   // that first added it was never committed.
-  Erase(group, replica->machine() == nullptr ? replica->id() - 1 : replica->id(),
-        replica->footprint(), ShownId(replica.get()));
+  Erase(group, replica->has_state() ? replica->id() : replica->id() - 1, replica->footprint(),
+        ShownId(replica.get()));
 }
 
 // The voter that replaced it has a higher id.
@@ -550,6 +559,7 @@ void Shard::Erase(raft::GroupId group, raft::ReplicaId id, const Footprint& rows
   spdlog::info("replica_destroyed {} replica={}", GroupInLog(group, shown), id);
   storage::WriteBatch batch;
   batch.Put(DestroyedKey(group), EncodeDestroyed(id));
+  batch.Delete(StoredCheckKey(group));
   // A data group without buckets has no rows, unless its parent's Split is writing them just now.
   if (!rows.buckets.empty || group == raft::kMetaGroup) {
     for (storage::KeyRange& range : rows.Ranges(group)) batch.DeleteRange(std::move(range));

@@ -41,6 +41,7 @@ class Shard {
     // A leader's message proves that the group's replica here has lost entries.
     std::function<void(raft::GroupId)> forgot;
     std::function<void(raft::GroupId)> deliver;  // See Replica::Hooks.
+    std::function<void(raft::GroupId)> rows_changed;
   };
   using Recovered = std::map<raft::GroupId, storage::RaftLog::Recovered>;
 
@@ -89,6 +90,8 @@ class Shard {
   bool erasing(raft::GroupId group) const { return destroying_.contains(group); }
   // Whether the group has no replica here, but may still have rows or entries.
   bool HasRemains(raft::GroupId group) const;
+  // Whether the replicas' footprints have all rows of groups that the engine holds.
+  bool KnowsAllRows() const;
   void Wake(Replica& replica, bool leader_gone);  // See raft::Raft::Wake.
 
   void Split(const peer::SplitGroup& order, Answerer answer);
@@ -99,6 +102,7 @@ class Shard {
   IndexFill& index_fill() { return index_fill_; }
   const TombstoneSweep& tombstones() const { return tombstone_sweep_; }
   SnapshotReceiver& snapshots_in() { return snapshots_in_; }
+  SnapshotSender& snapshots_out() { return snapshots_out_; }
   const SnapshotSender& snapshots_out() const { return snapshots_out_; }
 
   // The command version that a node must know, or its replicas would stop: the highest of the

@@ -93,10 +93,12 @@ void SnapshotReceiver::Begin(const peer::SnapshotBegin& begin, Answerer answer) 
   Replica* replica = admit_(begin.group(), begin.to());
   if (replica == nullptr) return AnswerCall(answer, peer::REFUSED, "no such replica here");
   const raft::SnapshotMeta meta{begin.index(), begin.term(), *std::move(configuration)};
-  if (!replica->WantsSnapshot(meta)) return AnswerCall(answer, peer::REFUSED, "nothing new");
   if (replica->installing()) return AnswerCall(answer, peer::BUSY, "one is being installed");
-  if (CommitsOwnSplits(begin, *replica)) {
+  if (!replica->soundness().stalled() && CommitsOwnSplits(begin, *replica)) {
     return AnswerCall(answer, peer::BUSY, "the replica first applies a split from its own log");
+  }
+  if (!begin.repairs() && !replica->raft().WantsSnapshot(meta)) {
+    return AnswerCall(answer, peer::REFUSED, "nothing new");
   }
   const Footprint rows = RowsToReplace(begin, *replica);
   if (occupied_(begin.group(), rows.buckets))
@@ -116,11 +118,16 @@ void SnapshotReceiver::Begin(const peer::SnapshotBegin& begin, Answerer answer) 
   if (incoming_.size() >= env_.options->limits.snapshots_in) {
     return AnswerCall(answer, peer::BUSY, "too many snapshots at once");
   }
+  // This comes last, since a repair makes the replica wait.
+  if (const char* why = replica->WhyNoSnapshot(meta, begin.repairs())) {
+    return AnswerCall(answer, peer::REFUSED, why);
+  }
   const uint64_t id = ++last_transfer_;
   Incoming& incoming = incoming_[id];
   incoming.group = begin.group();
   incoming.to = begin.to();
   incoming.meta = meta;
+  incoming.repairs = begin.repairs();
   incoming.rows = rows;
   incoming.installer = std::make_unique<WholeInstaller>(
       env_.engine->NewInstall(rows.Ranges(begin.group())), rows, replica, occupied_, env_.executor);
@@ -153,10 +160,12 @@ void SnapshotReceiver::Chunk(const peer::SnapshotChunk& chunk, Answerer answer) 
     return AnswerCall(part.answer, peer::REFUSED, "a chunk is missing");
   }
   // A child may have been born since, and then gets the entries.
-  if (const Replica* replica = admit_(incoming.group, incoming.to);
-      replica == nullptr || !replica->WantsSnapshot(incoming.meta)) {
+  Replica* replica = admit_(incoming.group, incoming.to);
+  if (const char* why = replica == nullptr
+                            ? "the replica is gone"
+                            : replica->WhyNoSnapshot(incoming.meta, incoming.repairs)) {
     incoming_.erase(chunk.transfer());
-    return AnswerCall(part.answer, peer::REFUSED, "nothing new");
+    return AnswerCall(part.answer, peer::REFUSED, why);
   }
   if (!chunk.chunk().empty()) {
     auto rows = storage::DecodeChunk(chunk.chunk());
@@ -206,7 +215,7 @@ void SnapshotReceiver::Install(uint64_t id, Answerer answer) {
     return AnswerCall(answer, peer::REFUSED, "the replica is gone");
   }
   auto shared = std::make_shared<Answerer>(std::move(answer));
-  replica->Install(incoming.meta, incoming.rows, std::move(incoming.installer),
+  replica->Install(incoming.meta, incoming.repairs, incoming.rows, std::move(incoming.installer),
                    lifetime_.Guard([this, id, shared](absl::Status status) {
                      incoming_.erase(id);
                      if (status.ok()) ++env_.metrics->snapshots_installed;

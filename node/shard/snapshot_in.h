@@ -45,6 +45,7 @@ class SnapshotReceiver {
     raft::GroupId group = 0;
     raft::ReplicaId to = 0;
     raft::SnapshotMeta meta;
+    bool repairs = false;
     Footprint rows;
     std::unique_ptr<storage::Installer> installer;
     uint64_t next_sequence = 1;

@@ -48,15 +48,21 @@ void ListSplits(const partition::Lineage& lineage, peer::SnapshotBegin& begin) {
 SnapshotSender::SnapshotSender(const Environment& environment, FindReplica find)
     : env_(environment), find_(std::move(find)) {}
 
-void SnapshotSender::Offer(raft::GroupId group, const raft::SnapshotOffer& offer) {
-  for (const auto& [waiting_group, waiting] : waiting_) {
-    if (waiting_group == group && waiting.to == offer.to) return;
+void SnapshotSender::Offer(raft::GroupId group, const raft::SnapshotOffer& offer, bool repairs) {
+  for (const Transfer& waiting : waiting_) {
+    if (waiting.group == group && waiting.offer.to == offer.to) return;
   }
   for (const auto& [id, transfer] : transfers_) {
     if (transfer.group == group && transfer.offer.to == offer.to) return;
   }
-  waiting_.emplace_back(group, offer);
+  waiting_.push_back({.group = group, .offer = offer, .repairs = repairs});
   env_.executor->Post(lifetime_.Guard([this] { StartNext(); }));
+}
+
+bool SnapshotSender::Repairs(raft::GroupId group) const {
+  return std::ranges::any_of(transfers_, [group](const auto& entry) {
+    return entry.second.group == group && entry.second.repairs;
+  });
 }
 
 void SnapshotSender::OfferToFullNodes(const Replica& replica) {
@@ -73,12 +79,11 @@ void SnapshotSender::OfferToFullNodes(const Replica& replica) {
 
 void SnapshotSender::StartNext() {
   while (!waiting_.empty() && transfers_.size() < env_.options->limits.snapshots_out) {
-    const auto [group, offer] = waiting_.front();
-    waiting_.pop_front();
     const uint64_t id = ++last_transfer_;
+    Transfer& transfer = transfers_[id] = std::move(waiting_.front());
+    waiting_.pop_front();
     // A busy group's log can move on faster than a throttled copy.
-    const bool hurries = copied_to_[group] == offer.to;
-    transfers_.emplace(id, Transfer{.group = group, .offer = offer, .hurries = hurries});
+    transfer.hurries = transfer.repairs || copied_to_[transfer.group] == transfer.offer.to;
     Begin(id);
   }
 }
@@ -104,6 +109,7 @@ void SnapshotSender::Begin(uint64_t id) {
   peer::SnapshotBegin* begin = call.mutable_snapshot_begin();
   begin->set_group(transfer.group);
   begin->set_to(transfer.offer.to);
+  begin->set_repairs(transfer.repairs);
   begin->set_index(point.meta.index);
   begin->set_term(point.meta.term);
   begin->set_configuration(raft::EncodeConfiguration(point.meta.configuration));
@@ -198,8 +204,11 @@ void SnapshotSender::ChunkRead(uint64_t id, absl::StatusOr<std::string> chunk) {
   if (replica == nullptr || !Names(replica->raft().configuration(), transfer.offer.to)) {
     return Finish(id, false, "the sender or the receiver is no member any more");
   }
+  if (IsOutvoted(replica->soundness().doubt())) {
+    return Finish(id, false, "the sender's rows differ from the others");
+  }
   if (!chunk.ok()) {
-    if (absl::IsDataLoss(chunk.status())) replica->FoundDamaged(chunk.status());
+    replica->FoundDamaged(chunk.status());
     return Finish(id, false, std::string(chunk.status().message()));
   }
   const uint64_t bytes = chunk->size();

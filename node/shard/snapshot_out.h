@@ -27,7 +27,9 @@ class SnapshotSender {
   using FindReplica = std::function<Replica*(raft::GroupId)>;  // Null if not here.
   SnapshotSender(const Environment& environment, FindReplica find);
 
-  void Offer(raft::GroupId group, const raft::SnapshotOffer& offer);
+  // A snapshot that `repairs` is for a member that has the log, but needs other rows.
+  void Offer(raft::GroupId group, const raft::SnapshotOffer& offer, bool repairs = false);
+  bool Repairs(raft::GroupId group) const;  // Such a transfer is under way.
   // A follower on a full disk may have no room for the entries that lead up to a deletion. A
   // snapshot takes it past them. Call it about once a second for each replica.
   void OfferToFullNodes(const Replica& replica);
@@ -38,6 +40,7 @@ class SnapshotSender {
   struct Transfer {
     raft::GroupId group = 0;
     raft::SnapshotOffer offer;
+    bool repairs = false;
     raft::Index index = 0;
     uint64_t remote = 0;  // The receiver's number for it.
     uint64_t sequence = 0;
@@ -73,7 +76,7 @@ class SnapshotSender {
 
   const Environment env_;
   FindReplica find_;
-  std::deque<std::pair<raft::GroupId, raft::SnapshotOffer>> waiting_;
+  std::deque<Transfer> waiting_;
   std::map<uint64_t, Transfer> transfers_;
   std::map<raft::NodeId, Path> paths_;
   std::map<raft::GroupId, raft::ReplicaId> copied_to_;  // The receiver of the last whole copy.

@@ -63,11 +63,10 @@ void Publish(Chunk& chunk, GroupState& state) {
 
 }  // namespace
 
-Applier::Applier(GroupState* state, storage::Engine* engine, Digests* digests, VectorCache* vectors,
+Applier::Applier(GroupState* state, storage::Engine* engine, VectorCache* vectors,
                  const ApplyListeners* listeners)
     : state_(*state),
       engine_(engine),
-      digests_(*digests),
       vectors_(*vectors),
       listeners_(*listeners),
       configuration_(raft::EncodeConfiguration(state->applied.configuration)) {}
@@ -195,15 +194,45 @@ void Applier::Read() {
                         });
 }
 
-void Applier::TakeRead(size_t asked, absl::StatusOr<Rows> rows) {
-  if (absl::IsResourceExhausted(rows.status())) {
+// Nothing has changed before a chunk's evaluation. Smaller chunks find the entry that needs the bad
+// row, and get past an error that does not repeat.
+void Applier::ReadFailed(absl::Status why) {
+  if (absl::IsResourceExhausted(why)) {
     return ResumeLater(Phase::kRead);
+  }
+  if (!absl::IsDataLoss(why) || !listeners_.stalled) {
+    return Finish(std::move(why));
+  }
+  if (entries_limit_ == 1) {
+    return listeners_.stalled(entries_[applied_entries_], why);
+  }
+  entries_limit_ = std::max<size_t>(1, chunk_->entries() / 2);
+  phase_ = Phase::kBuild;
+  Advance();
+}
+
+void Applier::Resume(bool skip) {
+  Require(phase_ == Phase::kWaiting, "only a stalled Apply is resumed");
+  if (skip) {
+    const ChunkStep& skipped = chunk_->steps.front();
+    command::Command time;
+    time.set_version(skipped.version);
+    time.set_stamp(skipped.stamp);
+    if (skipped.command != nullptr) time.set_reign(skipped.command->reign());
+    time.mutable_time();
+    entries_[applied_entries_].payload = std::make_shared<std::string>(time.SerializeAsString());
+    skipping_ = true;
+  }
+  phase_ = Phase::kBuild;
+  Advance();
+}
+
+void Applier::TakeRead(size_t asked, absl::StatusOr<Rows> rows) {
+  if (!rows.ok()) {
+    return ReadFailed(rows.status());
   }
   const ActivityScope scope({});
   NoteChunk();
-  if (!rows.ok()) {
-    return Finish(rows.status());
-  }
   if (rows->size() < asked) {
     // The rows are too large for one chunk. Build a smaller one, assuming that entries are alike.
     entries_limit_ = std::max<size_t>(1, chunk_->entries() * rows->size() / asked);
@@ -239,12 +268,12 @@ void Applier::CountOwed() {
                   if (alive.expired()) {
                     return;
                   }
-                  if (absl::IsResourceExhausted(page.status())) {
-                    return ResumeLater(Phase::kRead);
+                  if (!page.ok()) {
+                    return ReadFailed(page.status());
                   }
                   const ActivityScope scope({});
                   NoteChunk();
-                  absl::Status counted = page.ok() ? CountOwedPage(*page, *chunk_) : page.status();
+                  absl::Status counted = CountOwedPage(*page, *chunk_);
                   if (!counted.ok()) {
                     return Finish(std::move(counted));
                   }
@@ -265,14 +294,12 @@ void Applier::LoadForMerge() {
                           if (alive.expired()) {
                             return;
                           }
-                          if (absl::IsResourceExhausted(rows.status())) {
-                            return ResumeLater(Phase::kRead);
+                          if (!rows.ok()) {
+                            return ReadFailed(rows.status());
                           }
                           const ActivityScope scope({});
                           NoteChunk();
-                          absl::Status loaded = rows.ok()
-                                                    ? LoadRowsOfMerge(*std::move(rows), *chunk_)
-                                                    : rows.status();
+                          absl::Status loaded = LoadRowsOfMerge(*std::move(rows), *chunk_);
                           if (!loaded.ok()) {
                             return Finish(std::move(loaded));
                           }
@@ -367,12 +394,30 @@ void Applier::Commit() {
   if (catalog_changed) {
     vectors_.Follow(state_.catalog);
   }
-  if (chunk.digest) {
-    digests_.Start(chunk.index, state_.catalog.ranges());
+  if (chunk.digest && listeners_.digest) {
+    listeners_.digest();
   }
   applied_entries_ += chunk.entries();
+  if (std::exchange(skipping_, false)) {
+    return FlushSkipped();
+  }
   phase_ = Phase::kBuild;
   TellListeners(catalog_changed);
+}
+
+// The log still has the entry. A replay could execute it, and change the later entries' outcomes.
+void Applier::FlushSkipped() {
+  phase_ = Phase::kWaiting;
+  engine_->Flush([this, alive = std::weak_ptr<bool>(alive_)](absl::Status status) {
+    if (alive.expired()) {
+      return;
+    }
+    if (!status.ok()) {
+      return Finish(std::move(status));
+    }
+    phase_ = Phase::kBuild;
+    Advance();
+  });
 }
 
 void Applier::TellListeners(bool catalog_changed) {

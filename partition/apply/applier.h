@@ -14,7 +14,6 @@
 #include "absl/status/statusor.h"
 #include "partition/apply/chunk.h"
 #include "partition/apply/listeners.h"
-#include "partition/state/digests.h"
 #include "partition/state/group_state.h"
 #include "partition/vectors/cache.h"
 
@@ -22,11 +21,12 @@ namespace fastpath::partition {
 
 class Applier {
  public:
-  Applier(GroupState* state, storage::Engine* engine, Digests* digests, VectorCache* vectors,
+  Applier(GroupState* state, storage::Engine* engine, VectorCache* vectors,
           const ApplyListeners* listeners);
 
   // One call at a time. After an error, every later call fails in the same way.
   void Apply(std::vector<raft::Entry> entries, absl::AnyInvocable<void(absl::Status)> done);
+  void Resume(bool skip);  // See StateMachine::Resume.
   // While the engine may have a Split that the state in memory lacks: the engine's rows before it.
   // Otherwise null.
   const storage::View& before_split() const { return before_split_; }
@@ -43,6 +43,7 @@ class Applier {
 
   void Build();
   void Read();
+  void ReadFailed(absl::Status why);
   void TakeRead(size_t asked, absl::StatusOr<Rows> rows);
   void RaiseEntriesLimit(const Rows& rows);
   void CountOwed();
@@ -52,11 +53,11 @@ class Applier {
   void Reload();
   void TakeReloaded(absl::StatusOr<GroupState> lower);
   void Commit();
+  void FlushSkipped();
   void TellListeners(bool catalog_changed);
 
   GroupState& state_;
   storage::Engine* const engine_;
-  Digests& digests_;
   VectorCache& vectors_;
   const ApplyListeners& listeners_;
   std::string configuration_;                  // Encoded, for the applied row.
@@ -73,6 +74,7 @@ class Applier {
   absl::AnyInvocable<void(absl::Status)> done_;
   std::unique_ptr<Chunk> chunk_;
   storage::View before_split_;
+  bool skipping_ = false;  // The chunk stands for an entry that Resume has skipped.
 
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);  // For late completions.
 };

@@ -6,6 +6,7 @@
 #include <functional>
 #include <string_view>
 
+#include "absl/status/status.h"
 #include "absl/types/span.h"
 #include "partition/command.pb.h"
 #include "raft/types.h"
@@ -20,8 +21,8 @@ struct ApplyListeners {
   // An applied write moved the expiry of the item with this data key (seconds; 0: never, or
   // there is no item). Once per item and chunk. Purged items may go unreported.
   std::function<void(std::string_view data_key, uint64_t from, uint64_t to)> expiry_moved;
-  // A digest asked for by a Digest command is ready.
-  std::function<void(raft::Index, uint64_t digest)> digest;
+  // A Digest was applied. The engine has exactly the state at that command.
+  std::function<void()> digest;
   // A Pin was applied and not refused. The engine has exactly the state at that command.
   std::function<void(const command::Pin&)> pin;
   // A Split was applied and not refused. The engine has the child's first state, but has not
@@ -29,6 +30,9 @@ struct ApplyListeners {
   std::function<void(const api::GroupDescriptor& child)> split;
   // Before each chunk: how many of these entries it may have. With 0 the Apply fails with DataLoss.
   std::function<size_t(absl::Span<const raft::Entry>)> admit;
+  // The engine cannot read a row that this entry needs. All earlier entries are applied, and the
+  // Apply waits for StateMachine::Resume. Without this listener, it fails.
+  std::function<void(const raft::Entry&, const absl::Status& why)> stalled;
 };
 
 }  // namespace fastpath::partition

@@ -345,12 +345,13 @@ RequestTraits DescribeRequest(const api::StatusRequest& request) {
 
 // A digest point is an entry of the log, but it changes no state.
 RequestTraits DescribeRequest(const api::DigestRequest& request) {
+  const bool touches_rows = request.has_rows() || request.source_node() != 0;
   return {.op = Op::kAdmin,
           .effect = kOnlyReads,
           .table = {},
           .route = InGroup(request.group()),
           .serving = request.index() == 0 ? kByLeader : kByAskedReplica,
-          .access = Access::kView};
+          .access = touches_rows ? Access::kAdmin : Access::kView};
 }
 
 RequestTraits DescribeRequest(const api::TransferRequest& request) {

@@ -12,8 +12,8 @@ namespace {
 // Reads a group's rows a page at a time. It keeps itself alive until it has answered.
 class Loader : public std::enable_shared_from_this<Loader> {
  public:
-  Loader(raft::GroupId group, storage::Engine* engine, GotGroupState done)
-      : group_(group), engine_(engine), done_(std::move(done)) {
+  Loader(raft::GroupId group, storage::Engine* engine, bool whole, GotGroupState done)
+      : group_(group), engine_(engine), whole_(whole), done_(std::move(done)) {
     loaded_.catalog = Catalog(group);
   }
 
@@ -25,7 +25,7 @@ class Loader : public std::enable_shared_from_this<Loader> {
          storage::GroupKey(group_, storage::GroupRow::kLineage),
          storage::GroupKey(group_, storage::GroupRow::kRaised)},
         [self = shared_from_this()](auto rows) {
-          if (absl::IsResourceExhausted(rows.status())) {
+          if (self->TriesAgain(rows.status())) {
             return self->engine_->WhenWritable([self] { self->Start(); });
           }
           self->Continue(rows.ok() ? self->TakeHead(*rows) : rows.status());
@@ -33,6 +33,12 @@ class Loader : public std::enable_shared_from_this<Loader> {
   }
 
  private:
+  // A group that does not load needs a repair, so one failed read is not enough.
+  bool TriesAgain(const absl::Status& read) {
+    return absl::IsResourceExhausted(read) ||
+           (absl::IsDataLoss(read) && !std::exchange(failed_once_, true));
+  }
+
   absl::Status TakeHead(const std::vector<std::optional<std::string>>& rows) {
     if (!rows[0].has_value()) {
       return absl::NotFoundError("the engine has no such group");
@@ -92,6 +98,9 @@ class Loader : public std::enable_shared_from_this<Loader> {
              }});
       }
     }
+    if (restored.ok() && !whole_) {
+      scans_.resize(1);  // The tables.
+    }
     return restored;
   }
 
@@ -116,7 +125,7 @@ class Loader : public std::enable_shared_from_this<Loader> {
       return done_(std::move(loaded_));
     }
     engine_->Scan(scans_[next_scan_].range, {}, [self = shared_from_this()](auto page) {
-      if (absl::IsResourceExhausted(page.status())) {
+      if (self->TriesAgain(page.status())) {
         return self->engine_->WhenWritable([self] { self->Continue(absl::OkStatus()); });
       }
       self->Continue(page.ok() ? self->TakePage(*page) : page.status());
@@ -145,6 +154,8 @@ class Loader : public std::enable_shared_from_this<Loader> {
 
   const raft::GroupId group_;
   storage::Engine* const engine_;
+  const bool whole_;
+  bool failed_once_ = false;
   GotGroupState done_;
   GroupState loaded_;
   std::vector<ScanOf> scans_;
@@ -154,7 +165,11 @@ class Loader : public std::enable_shared_from_this<Loader> {
 }  // namespace
 
 void LoadGroupState(raft::GroupId group, storage::Engine* engine, GotGroupState done) {
-  std::make_shared<Loader>(group, engine, std::move(done))->Start();
+  std::make_shared<Loader>(group, engine, /*whole=*/true, std::move(done))->Start();
+}
+
+void LoadGroupCatalog(raft::GroupId group, storage::Engine* engine, GotGroupState done) {
+  std::make_shared<Loader>(group, engine, /*whole=*/false, std::move(done))->Start();
 }
 
 }  // namespace fastpath::partition

@@ -69,5 +69,7 @@ struct GroupState {
 // Reads the group's rows. NotFound: the engine has no such group. DataLoss: a row is damaged.
 using GotGroupState = absl::AnyInvocable<void(absl::StatusOr<GroupState>)>;
 void LoadGroupState(raft::GroupId group, storage::Engine* engine, GotGroupState done);
+// Reads only as much as tells the group's ranges: the applied row and the catalog.
+void LoadGroupCatalog(raft::GroupId group, storage::Engine* engine, GotGroupState done);
 
 }  // namespace fastpath::partition

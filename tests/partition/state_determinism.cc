@@ -339,10 +339,10 @@ void ExpectSame(Replica& a, Replica& b, const RandomLog& random_log) {
   for (const auto& [index, outcome] : a.outcomes) {
     ASSERT_EQ(outcome.SerializeAsString(), b.outcomes[index].SerializeAsString()) << index;
   }
-  size_t compared = 0;  // Either replica may have skipped digests: only a few run at once.
+  size_t compared = 0;  // A restart or a late read may have cost either replica some.
   for (raft::Index index : random_log.digests) {
-    if (!a.digests.contains(index) || !b.digests.contains(index)) continue;
-    EXPECT_EQ(a.digests[index], b.digests[index]) << index;
+    if (!a.digests->contains(index) || !b.digests->contains(index)) continue;
+    EXPECT_EQ(a.digests->at(index), b.digests->at(index)) << index;
     ++compared;
   }
   EXPECT_GT(compared, 0u);
@@ -645,28 +645,13 @@ TEST(StateDigest, IsOfExactlyItsIndexWhateverCameLater) {
   const raft::Index index = log.Digest();
   log.Append(PutOf(I({{"pk", S("a")}, {"later", N(1)}})));
   replica->Apply(log);
-  replica->Wait([&] { return replica->digests.contains(index); });
-  EXPECT_EQ(replica->machine().digest_at(index), replica->digests[index]);
-  EXPECT_EQ(replica->machine().digest_at(index + 1), std::nullopt);
+  replica->Wait([&] { return replica->digests->contains(index); });
 
   auto up_to_it = Replica::Bootstrapped(DescriptorOf(1));
   log.entries.pop_back();
   up_to_it->Apply(log);
-  EXPECT_EQ(up_to_it->Digest(), replica->digests[index]);
+  EXPECT_EQ(up_to_it->Digest(), replica->digests->at(index));
   EXPECT_NE(up_to_it->Digest(), replica->Digest());
-}
-
-TEST(StateDigest, TheLast16AreKept) {
-  auto replica = Replica::Bootstrapped(DescriptorOf(1));
-  Log log;
-  std::vector<raft::Index> indexes;
-  for (int i = 0; i < 20; ++i) {
-    indexes.push_back(log.Digest());
-    replica->Apply(log);
-    replica->Wait([&] { return replica->digests.contains(indexes.back()); });
-  }
-  EXPECT_FALSE(replica->machine().digest_at(indexes[3]).has_value());
-  EXPECT_TRUE(replica->machine().digest_at(indexes[4]).has_value());
 }
 
 // A group on an engine whose reads all come late.
@@ -696,21 +681,6 @@ class Late {
   std::unique_ptr<storage::Engine> engine_ =
       storage::OpenSimEngine(&store_, {.random = &random_, .late_read_one_in = 1}, &executor_);
 };
-
-// A client may ask for many digests, and each one pins a view and reads the whole group.
-TEST(StateDigest, FewAreMadeAtOnce) {
-  Late group;
-  std::vector<raft::Index> made;
-  auto machine =
-      *group.Load({.digest = [&](raft::Index index, uint64_t) { made.push_back(index); }});
-  Log log;
-  log.SetTable(TableOf(kTable, kSpace));
-  const raft::Index first = log.Digest();
-  for (int i = 0; i < 19; ++i) log.Digest();
-  machine->Apply(log.entries, [](absl::Status status) { EXPECT_TRUE(status.ok()) << status; });
-  group.loop.RunUntilIdle();
-  EXPECT_EQ(made, (std::vector<raft::Index>{first, first + 1}));
-}
 
 TEST(StateLifetime, AMachineMayDieWhileItsApplyWaits) {
   Late group;

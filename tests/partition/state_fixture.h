@@ -369,7 +369,13 @@ class Replica {
     listeners.expiry_moved = [this](std::string_view, uint64_t from, uint64_t to) {
       expiries.emplace_back(from, to);
     };
-    listeners.digest = [this](raft::Index index, uint64_t digest) { digests[index] = digest; };
+    listeners.digest = [this] {
+      const StateMachine::SnapshotPoint point = machine_->Pin();
+      storage::DigestRanges(engine(), point.view, point.ranges,
+                            [digests = digests, index = point.meta.index](auto digest) {
+                              if (digest.ok()) (*digests)[index] = *digest;
+                            });
+    };
     listeners.split = [this](const api::GroupDescriptor& child) {
       if (on_split) on_split(child);
     };
@@ -511,7 +517,8 @@ class Replica {
   void Wait(const std::function<bool()>& done) { host_->Wait(done); }
 
   std::map<raft::Index, command::Outcome> outcomes;
-  std::map<raft::Index, uint64_t> digests;
+  using Digests = std::map<raft::Index, uint64_t>;
+  const std::shared_ptr<Digests> digests = std::make_shared<Digests>();  // Reads may outlive this.
   int catalog_changes = 0;
   std::function<void(const api::GroupDescriptor& child)> on_split;
   std::function<void(const command::Outcome&)> on_outcome;

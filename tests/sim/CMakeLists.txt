@@ -24,6 +24,7 @@ fastpath_test(sim_regressions regressions_test.cc duplicates_test.cc earlier_tab
 fastpath_test(sim_storage_faults storage_faults_test.cc full_disk_test.cc older_disk_test.cc
               torn_tail_test.cc failing_jobs_test.cc TIMEOUT 600)
 set_tests_properties(sim_storage_faults PROPERTIES COST 1000) # It computes for long, while the suites of fault/ wait.
+fastpath_test(sim_checks checks_test.cc TIMEOUT 600)
 fastpath_test(sim_many_groups many_groups_test.cc TIMEOUT 600)
 fastpath_test(sim_pages pages_test.cc TIMEOUT 600)
 fastpath_test(sim_poison poison_test.cc TIMEOUT 600)

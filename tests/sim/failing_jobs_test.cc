@@ -31,7 +31,14 @@ class FailingJob : public ScriptedTest {
   }
   std::string WarningsAfter(Micros time) {
     RunFor(time);
-    return cluster().WarningsOf(0) + cluster().WarningsOf(1) + cluster().WarningsOf(2);
+    std::string of_jobs;
+    for (size_t node = 0; node < 3; ++node) {
+      const api::StatusResult status = cluster().StatusOf(node);
+      for (const std::string& warning : status.warnings()) {
+        if (!warning.starts_with("cannot read some rows")) of_jobs += warning;
+      }
+    }
+    return of_jobs;
   }
   void ExpectWarningUntilRepair(const std::string& job) {
     EXPECT_EQ(WarningsAfter(20 * kSecond), "");

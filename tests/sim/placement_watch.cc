@@ -38,7 +38,7 @@ void PlacementWatch::Learn(size_t machine, const node::Node& node) {
     if (replica->machine() == nullptr) continue;
     const storage::AppliedRow& applied = replica->machine()->applied();
     const raft::Raft& raft = replica->raft();
-    logged_[{group, replica->id()}] = raft.configuration().joint() ? 0 : raft.configuration_index();
+    logged_[group][replica->id()] = {raft.configuration_index(), raft.configuration()};
     if (full_ && !newest_.contains(group)) born_with_[group] = applied.configuration.voters;
     if (applied.index > newest_[group].first)
       newest_[group] = {applied.index, applied.configuration};
@@ -65,7 +65,7 @@ void PlacementWatch::CheckReplicas(const node::Node& node) {
         // A child's first voters may not have applied the split yet.
         if (std::ranges::count(born_with_[group], voter) != 0) continue;
         // A leader destroys itself as soon as it has applied its removal, before any other does.
-        if (voters == &members.outgoing && HasLeftJointChange(group)) continue;
+        if (HasLeft(group, voter)) continue;
         Require(
             replica != nullptr && replica->id() == voter.replica && replica->machine() != nullptr,
             group, " counts on a replica that is not there");
@@ -74,13 +74,15 @@ void PlacementWatch::CheckReplicas(const node::Node& node) {
   }
 }
 
-// Whether a majority of the new voters has the entry that ends the change.
-bool PlacementWatch::HasLeftJointChange(uint32_t group) {
-  const auto has_it = [&](const raft::Member& voter) {
-    return logged_[{group, voter.replica}] > newest_[group].first;
+// Whether a majority has a newer configuration that lacks the voter. The whole change may have
+// happened since the last look.
+bool PlacementWatch::HasLeft(uint32_t group, const raft::Member& voter) {
+  const auto has_it = [&](const auto& log) {
+    const auto& [index, members] = log.second;
+    return index > newest_[group].first && !members.joint() &&
+           std::ranges::count(members.voters, voter) == 0;
   };
-  return 2 * std::ranges::count_if(MembersOf(group).voters, has_it) >
-         std::ssize(MembersOf(group).voters);
+  return 2 * std::ranges::count_if(logged_[group], has_it) > std::ssize(MembersOf(group).voters);
 }
 
 void PlacementWatch::Require(bool holds, uint32_t group, const char* otherwise) {

@@ -29,7 +29,7 @@ class PlacementWatch {
   void Learn(size_t machine, const node::Node& node);
   void CheckZones(uint32_t group, const std::vector<raft::Member>& voters);
   void CheckReplicas(const node::Node& node);
-  bool HasLeftJointChange(uint32_t group);
+  bool HasLeft(uint32_t group, const raft::Member& voter);
   void Require(bool holds, uint32_t group, const char* otherwise);
 
   Simulation& simulation_;
@@ -37,8 +37,9 @@ class PlacementWatch {
   testing::SimExecutor timer_;
   std::map<uint32_t, std::pair<raft::Index, raft::Configuration>> newest_;
   std::map<uint32_t, std::vector<raft::Member>> born_with_;  // By the number of a split's child.
-  // The index of the configuration in each log, by group and replica. 0: it is joint.
-  std::map<std::pair<uint32_t, raft::ReplicaId>, raft::Index> logged_;
+  // The configuration in each log with its index, by group and replica.
+  std::map<uint32_t, std::map<raft::ReplicaId, std::pair<raft::Index, raft::Configuration>>>
+      logged_;
   std::map<size_t, uint32_t> ids_;
   std::map<uint32_t, size_t> machines_;  // By node id.
   std::set<size_t> excused_;

@@ -159,12 +159,17 @@ TEST_F(SplitBirth, AChildThatWasRemovedBeforeALateSplitLeavesNothing) {
   ASSERT_NO_FATAL_FAILURE(SplitWithoutNodeTwo());
   const node::Membership::Addition move{.member = {900, cluster().IdOf(3)},
                                         .replaces = cluster().IdOf(2)};
+  MeddleWithCalls(fabric(), [](HostId, HostId, peer::Call& call) {
+    if (call.has_add_replica() || call.has_move_leader()) call.Clear();
+  });
+  Lead(kMetaGroup, 2);  // Its orders are lost. It would drop a learner that it has not planned.
   bool moved = false;
   ASSERT_TRUE(WaitFor([&] {
     if (!moved) ReplicaOn(1, 2)->AddReplica(move, [&](absl::Status done) { moved |= done.ok(); });
     return moved && ReplicaOn(2, 2) == nullptr;
   }));
   EXPECT_EQ(ItemsInBuckets(2, kMiddleBucket, kLast), 1u) << "it is still the parent's";
+  fabric().Meddle(nullptr);
   fabric().UnblockAll();
   ASSERT_TRUE(RunUntil([this] { return HasSplitOn(2, 1) && ReplicaOn(2, 2) == nullptr; }));
   RunFor(kSecond);

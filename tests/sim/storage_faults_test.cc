@@ -48,11 +48,6 @@ class StorageFaults : public CheckedTest {
     return absl::StrContains(absl::StrJoin(cluster().TakeFailures(), "\n"), why);
   }
 
-  // The node's engine cannot read the rows that have "harmed" in their keys.
-  void Harm(size_t node) {
-    cluster().store(node).set_damage(
-        [](const std::string& key) { return absl::StrContains(key, "harmed"); });
-  }
   // Log and engine share the disk. True if less than `reserve_bytes` is left, so that it is full.
   bool ShareDisk(size_t node, uint64_t capacity_bytes, uint64_t reserve_bytes) {
     cluster().disk(node).set_capacity_bytes(capacity_bytes);
@@ -115,15 +110,6 @@ class StorageFaults : public CheckedTest {
     return std::ranges::any_of(map.groups(), [&](const api::GroupDescriptor& group) {
       return std::ranges::count(group.learners(), node, &api::Member::node) > 0;
     });
-  }
-
-  // Repairs the damage and restarts the node, so that a stopped replica runs again.
-  void HealDamaged(size_t victim) {
-    EXPECT_TRUE(cluster().up(victim));
-    cluster().store(victim).set_damage(nullptr);
-    cluster().Kill(victim, Death::kProcess);
-    cluster().TakeFailures();
-    cluster().Start(victim);
   }
 
   // An unknown outcome counts too: a try was in flight at the deadline.
@@ -380,104 +366,6 @@ TEST_F(StorageFaults, Case18_FullDisksRefuseWritesWhileReadsAndElectionsGoOn) {
     EXPECT_TRUE(Ok(GetOnce("before")));
   });
   EXPECT_GT(level_seeds, kSeeds / 2);
-}
-
-// Only reads touch the damaged row. The replica stops and reports it. An intact replica takes over
-// and answers.
-TEST_F(StorageFaults, Case17_ALeaderThatReadsDamageStopsAndASoundReplicaAnswers) {
-  ForEachSeed(kSeeds, [&](uint64_t seed) {
-    StartBusy(Calm(seed, /*groups=*/1));
-    EXPECT_TRUE(Ok(PutOnce("harmed")));
-    const size_t victim = FirstLeader();
-    const Identity old = IdentityOf(victim);
-    Harm(victim);
-    EXPECT_TRUE(Ok(GetOnce("harmed")));
-    EXPECT_NE(LeaderOf(1), victim);
-    EXPECT_TRUE(cluster().up(victim)) << "its other groups go on";
-    RunFor(kSecond);
-    EXPECT_TRUE(cluster().healthy(victim)) << "every group is led";
-    cluster().NoteFailedReplicas(victim);
-    EXPECT_TRUE(Failed("damaged row"));
-    cluster().Kill(victim, Death::kProcess);
-    cluster().TakeFailures();
-    ReplaceAndExpectNewIdentity(victim, old);
-  });
-}
-
-// The replica's node is alive and leads fewer groups than others, so the planner would choose it.
-TEST_F(StorageFaults, Case17_LeadershipIsNotHandedToAReplicaThatStopped) {
-  ForEachSeed(kSeeds, [&](uint64_t seed) {
-    StartBusy(Calm(seed, /*groups=*/2));
-    const auto key = [](const char* name, int i) { return absl::StrCat(name, i); };
-    for (int i = 0; i < 8; ++i) EXPECT_TRUE(Ok(PutOnce(key("harmed", i))));
-    const size_t victim = FirstLeader();
-    Harm(victim);
-    for (int i = 0; i < 8; ++i) EXPECT_TRUE(Ok(GetOnce(key("harmed", i))));
-    RunFor(3 * kSecond);
-    for (int i = 0; i < 100; ++i) {
-      EXPECT_TRUE(Ok(PutOnce(key("after", i), kSecond / 2))) << i;
-      RunFor(kSecond / 20);
-    }
-    HealDamaged(victim);
-  });
-}
-
-// One read waits for a newer state of the replica while another read finds the damage.
-TEST_F(StorageFaults, Case17_AReadThatWaitsAtAReplicaWhichStopsIsAnsweredSoon) {
-  ForEachSeed(kSeeds, [&](uint64_t seed) {
-    StartCluster(Calm(seed, /*groups=*/1));
-    for (const char* key : {"harmed", "awaited"}) EXPECT_TRUE(Ok(PutOnce(key)));
-    RunFor(kSecond);  // A follower that lacks the client's writes would wait for a new leader.
-    bool waits = false;
-    fabric().Meddle([&](HostId, HostId to, std::string& frame) {
-      api::Request request;
-      if (waits || to > cluster().host(2)) return;
-      if (frame.find("awaited") == std::string::npos || !request.ParseFromString(frame)) return;
-      if (!request.get().eventual()) return;
-      request.mutable_get()->set_min_stamp(UINT64_MAX);
-      request.SerializeToString(&frame);
-      waits = true;
-      for (size_t node = 0; node < 3; ++node) {
-        if (cluster().host(node) == to) Harm(node);
-      }
-    });
-    const auto both = [](Core& core, Core::Done done) {
-      const auto key = Target::Key();
-      core.Call(Get(kTable, "awaited", /*eventual=*/true), key, 5 * kSecond, std::move(done));
-      for (int i = 0; i < 20; ++i) {
-        core.Call(Get(kTable, "harmed", /*eventual=*/true), key, 5 * kSecond, [](const auto&) {});
-      }
-    };
-    const Micros begin = Now();
-    EXPECT_TRUE(Ok(simulation().Await(both, 5 * kSecond)));
-    EXPECT_LT(Now() - begin, kSecond / 20);  // After 100 ms the client asks a follower unprompted.
-    EXPECT_TRUE(waits);
-    for (size_t node = 0; node < 3; ++node) cluster().NoteFailedReplicas(node);
-    EXPECT_EQ(cluster().TakeFailures().size(), 1u);
-    LeaveUnchecked();
-  });
-}
-
-// Followers of a quiet group keep no timers and watch the leader's node, which lives on.
-TEST_F(StorageFaults, Case17_AQuietLeaderThatReadsDamageIsSucceededSoon) {
-  ForEachSeed(kSeeds, [&](uint64_t seed) {
-    Scenario scenario = Calm(seed, /*groups=*/1);
-    scenario.quiet_after = kSecond / 2;
-    StartCluster(scenario);
-    EXPECT_TRUE(Ok(PutOnce("harmed")));
-    RunFor(3 * kSecond);
-    const size_t victim = FirstLeader();
-    Harm(victim);
-    bool stopped = false;
-    for (int read = 0; read < 50 && !stopped; ++read) {  // Each goes to a random replica.
-      Ask(Get(kTable, "harmed", /*eventual=*/true), kSecond);
-      cluster().NoteFailedReplicas(victim);
-      stopped = Failed("damaged row");
-    }
-    EXPECT_TRUE(stopped);
-    EXPECT_TRUE(Ok(PutOnce("after")));
-    LeaveUnchecked();
-  });
 }
 
 Scenario Overwrites(uint64_t seed, uint64_t flush_log_bytes) {
@@ -791,31 +679,6 @@ TEST_F(StorageFaults, Case18_ASnapshotOntoAFullDiskIsRefusedAndComesLater) {
 
 // No client reads the damaged row, but it makes every snapshot from this leader fail. With several
 // groups the planner would hand leadership straight back.
-TEST_F(StorageFaults, Case17_ALeaderWhoseDamagedStateCannotBeSentLetsASoundReplicaLead) {
-  ForEachSeed(kSeeds, [&](uint64_t seed) {
-    Scenario scenario = Laggards(Calm(seed, /*groups=*/seed % 2 == 0 ? 4 : 1));
-    scenario.chunk_bytes = 256;
-    StartBusy(scenario);
-    for (int i = 0; i < 16; ++i) EXPECT_TRUE(Ok(PutOnce(absl::StrCat("harmed", i))));
-    const size_t victim = FirstLeader();
-    const size_t laggard = (victim + 1) % 3;
-    if (seed % 2 == 1) {  // The sound replica must not hand the group back before it has sent it.
-      Must(AskMeta(RequestOf(absl::StrCat(
-          "cluster { set_leaders { nodes: ", cluster().IdOf((victim + 2) % 3), " } }"))));
-    }
-    cluster().Kill(laggard, Death::kProcess);
-    RunFor(6 * kSecond);
-    Harm(victim);
-    const raft::Index written = Applied(victim);
-    fabric().Slow(cluster().host(laggard), 5'000);
-    cluster().Start(laggard);
-    EXPECT_TRUE(WaitFor([&] { return Applied(laggard) >= written; }, 30 * kSecond));
-    fabric().Slow(cluster().host(laggard), 0);
-    EXPECT_TRUE(Ok(PutOnce("after")));
-    HealDamaged(victim);
-  });
-}
-
 // The leader that sends the snapshot dies; the next one still has the entries, and no snapshot is
 // needed any more.
 TEST_F(StorageFaults, Case18_AReplicaWhoseInstallFoundNoSpaceCatchesUpByEntriesAndLeads) {

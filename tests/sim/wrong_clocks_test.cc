@@ -16,7 +16,10 @@ constexpr uint32_t kClockGroups = 3;
 
 class WrongClocks : public ScriptedTest {
  protected:
-  WrongClocks() { StartCluster(Roomy(1, kClockGroups)); }
+  WrongClocks() {
+    StartCluster(Roomy(1, kClockGroups));
+    Wait(2);  // The checks of the new replicas put entries into all logs.
+  }
 
   void Wait(int64_t seconds) { RunFor(seconds * kSecond); }
 

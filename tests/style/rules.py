@@ -141,7 +141,7 @@ ORDERS = {
                   "sessions", "txn", "outbox", "catalog", "placement", "meta", "state", "read", "vectors",
                   "apply"),
     "node": ("config", "environment", "peers", "replica", "background", "shard", "access", "budgets", "cluster",
-             "health", "transactions", "deliveries", "regions", "admin"),
+             "checks", "health", "transactions", "deliveries", "regions", "admin"),
     "node/gateway": ("http", "wire", "items", "tables", "partiql", "streams", "backups", "console"),
     "client/hybrid": ("workers", "postgres", "mapping", "join", "state", "rows", "wait", "projector", "verify",
                       "setup", "write_behind", "modes", "sql", "daemon"),

@@ -18,7 +18,8 @@ struct SimView : PinnedView {
   const std::shared_ptr<const Rows> rows;
 };
 
-void EraseRange(Rows& rows, const std::string& begin, const std::string& end) {
+template <class Sorted>
+void EraseRange(Sorted& rows, const std::string& begin, const std::string& end) {
   if (begin < end) rows.erase(rows.lower_bound(begin), rows.lower_bound(end));
 }
 
@@ -138,6 +139,10 @@ class SimEngine : public Engine {
     if (full_ && pending_.size() >= options_.full_stall_batches) stalled_ = true;
     if (stalled_) return done(absl::UnavailableError("engine stalled"));
     ApplyBatch(Writable(), batch);
+    for (const WriteBatch::Item& item : batch.items()) {
+      if (item.op == WriteBatch::Op::kDeleteRange)
+        EraseRange(store_->rotten_, item.key, item.value);
+    }
     pending_.push_back(std::move(batch));
     if (options_.flush_after_batches != 0 && pending_.size() >= options_.flush_after_batches) {
       FlushInBackground();
@@ -151,7 +156,12 @@ class SimEngine : public Engine {
   }
 
   bool full() const override { return full_; }
-  EngineUsage usage() const override { return {.file_bytes = store_->image_bytes()}; }
+  EngineUsage usage() const override {
+    EngineUsage usage{.file_bytes = store_->image_bytes(), .failed_reads = failed_reads_};
+    if (!store_->reports_rot_) return usage;
+    for (const std::string& key : store_->rotten_) usage.damaged.push_back({key, key + '\0'});
+    return usage;
+  }
   void Reclaim() override {
     if (!pending_.empty()) FlushInBackground();
   }
@@ -241,7 +251,12 @@ class SimEngine : public Engine {
     when_space_.push_back(std::move(task));
   }
 
-  bool Damaged(const std::string& key) const { return store_->damaged_ && store_->damaged_(key); }
+  bool Damaged(const std::string& key) {
+    const bool damaged =
+        store_->rotten_.contains(key) || (store_->damaged_ && store_->damaged_(key));
+    failed_reads_ += damaged ? 1 : 0;
+    return damaged;
+  }
 
   bool OneIn(uint64_t n) {
     return options_.random != nullptr && n != 0 && options_.random->Next() % n == 0;
@@ -298,6 +313,7 @@ class SimEngine : public Engine {
   std::shared_ptr<Rows> rows_;
   std::deque<WriteBatch> pending_;  // Written, not in the image.
   uint64_t flushed_ = 0;            // Batches ever moved into the image.
+  uint64_t failed_reads_ = 0;
   bool flushing_ = false;
   bool stalled_ = false;
   bool next_read_late_ = false;  // A Peek has missed, so the Get after it misses too.
@@ -329,6 +345,9 @@ class SimEngine::SimInstaller : public Installer {
       for (Rows* target : {&engine->Writable(), &engine->store_->ChangeImage()}) {
         for (const KeyRange& range : check.ranges()) EraseRange(*target, range.begin, range.end);
         target->insert(rows.begin(), rows.end());
+      }
+      for (const KeyRange& range : check.ranges()) {
+        EraseRange(engine->store_->rotten_, range.begin, range.end);
       }
       if (check.applied()) engine->Tell(check.applied()->first);
       done(absl::OkStatus());

@@ -12,6 +12,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -44,6 +45,11 @@ class SimStore {
   void set_damage(std::function<bool(const std::string& key)> damaged) {
     damaged_ = std::move(damaged);
   }
+  // A bad block: reads of this key find damage until an install or a DeleteRange covers it.
+  void Rot(std::string key) { rotten_.insert(std::move(key)); }
+  const std::set<std::string>& rotten() const { return rotten_; }
+  // Whether the engine knows its bad blocks without a read, as after a compaction.
+  void set_reports_rot(bool reports) { reports_rot_ = reports; }
 
  private:
   friend class SimEngine;
@@ -56,6 +62,8 @@ class SimStore {
   mutable std::optional<uint64_t> image_bytes_;  // Nodes ask far more often than it changes.
   bool no_space_ = false;
   std::function<bool(const std::string&)> damaged_;
+  std::set<std::string> rotten_;
+  bool reports_rot_ = false;
   SimEngine* engine_ = nullptr;  // The one that is open.
 };
 

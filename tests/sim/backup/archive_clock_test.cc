@@ -45,6 +45,7 @@ class ArchiveClocks : public ArchiveSite {
     site.simulation.RunFor(8 * kSecond);
     site.ItemsOf(kTable);  // A write on a dead connection would end as unknown.
     Churn();
+    Must(RequestOf("cluster { pause: true }"), Target::Group(kMetaGroup));
     cluster.Start(2);
     site.simulation.RunFor(5 * kSecond);
     Must(RequestOf(absl::StrCat("transfer { group: 1 node: ", cluster.IdOf(2), " }")),

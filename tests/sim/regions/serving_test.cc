@@ -76,6 +76,7 @@ TEST(RegionServing, ARegionThatWasRemovedWhileItWasAwayGetsNoTraffic) {
   trial.Dies(west);
   west.Kill();
   trial.Expel(west, /*force=*/true);
+  trial.RunFor(kSecond);  // East's nodes name a former member only from their next report on.
   west.Start();
   EXPECT_FALSE(TurnsHealthy(trial, west, 20 * kSecond));
   EXPECT_THAT(west.cluster().StatusOf(0).warnings(),

@@ -209,7 +209,8 @@ TEST_F(ThrottledTries, AreNotAProxysResendOfATryThatWasExecuted) {
     BeginWithoutBudget();
     const SdkTry call = NewCall(transaction);
     ASSERT_EQ(Call(0, call).status, 200);
-    Lead(1, (LeaderOf(1).value() + 1) % 3);
+    const size_t next = (LeaderOf(1).value() + 1) % 3;
+    Lead(1, next != LeaderOf(kMetaGroup) ? next : (next + 1) % 3);  // Balance would undo that.
     GoIntoDebt();
     const SimGateways::Response resend = gateways_->Send(1, call);
     RunFor(3 * kSecond);

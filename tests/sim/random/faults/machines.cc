@@ -1,4 +1,8 @@
 // Faults of the home cluster's processes, disks, clocks and links.
+#include <iterator>
+#include <string>
+
+#include "node/checks/damage_watch.h"
 #include "tests/sim/random/part.h"
 
 namespace fastpath::sim::mix {
@@ -59,6 +63,36 @@ class FullDisk final : public Fault {
   }
 };
 
+// Rows of one machine become unreadable. Only a digest is sure to find them.
+class BadBlocks final : public Fault {
+ public:
+  using Fault::Fault;
+  void Strike() override {
+    storage::SimStore& store = cluster().store(machine_);
+    const auto first = store.image().lower_bound({static_cast<char>(storage::KeyKind::kData)});
+    const auto rows = static_cast<uint64_t>(std::distance(first, store.image().end()));
+    if (rows == 0 || !cluster().up(machine_)) return;
+    store.set_reports_rot(random_.OneIn(3));
+    store.Rot(std::next(first, static_cast<int64_t>(random_.Below(rows)))->first);
+    Note("");
+  }
+  // Compactions find the rest. A disk that has failed again and again is checked by an operator.
+  void Mend() override {
+    cluster().store(machine_).set_reports_rot(true);
+    Eventually([this]() -> std::string {
+      if (!cluster().built(machine_)) return cluster().absent(machine_) ? "" : "its node is down";
+      if (cluster().process(machine_)->damage_watch().troubles().disk_fails) {
+        cluster().Restart(machine_, Death::kProcess);
+        return "the disk keeps failing";
+      }
+      return cluster().store(machine_).rotten().empty() ? "" : "a bad block is left";
+    });
+  }
+
+ private:
+  const size_t machine_ = AnyMachine();
+};
+
 // The clocks differ and drift within the supported bounds.
 class Skew final : public Fault {
  public:
@@ -80,6 +114,8 @@ class Skew final : public Fault {
       {.name = "short-journals", .percent = 20, .excludes = {"journals"}, .gentle = true});
   Register<StretchedLayout>({.name = "stretched", .percent = 25, .gentle = true});
   Register<FullDisk>({"full-disk", 25});
+  Register<BadBlocks>(
+      {.name = "bad-blocks", .percent = 25, .excludes = {"older-disk", "lost-disk"}});
   return Register<Skew>({.name = "skew", .gentle = true});
 }();
 
