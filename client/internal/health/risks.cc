@@ -80,8 +80,8 @@ const char* LapseOf(const ClusterView& view, uint32_t node, uint32_t group) {
   const api::ReplicaStatus* replica = view.Replica(node, group);
   const api::ReplicaStatus* leader = view.Leader(group);
   if (replica == nullptr) return "lacks its replica of";
-  if (!replica->failure().empty()) return nullptr;  // AddNodeRisks names it.
-  if (replica->forgotten()) return nullptr;         // Its node warns.
+  if (!replica->failure().empty()) return nullptr;                    // AddNodeRisks names it.
+  if (replica->forgotten() || replica->unreadable()) return nullptr;  // Its node warns.
   if (replica->term() != leader->term() || replica->leader() != leader->replica()) {
     return "does not follow the leader of";
   }

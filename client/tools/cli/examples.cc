@@ -74,6 +74,7 @@ fastpath master-key list backup.keys --in /srv/backups
 fastpath cluster status
 fastpath cluster hot
 fastpath cluster digest
+fastpath cluster reconcile 3
 fastpath cluster verify-index orders by_status
 fastpath cluster add db4:7400 --dry-run
 fastpath cluster drain 2

@@ -2,15 +2,14 @@
 
 #include <algorithm>
 #include <memory>
+#include <optional>
 #include <thread>
 
 #include "absl/strings/escaping.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_format.h"
 #include "client/internal/health/processes.h"
 #include "client/internal/health/risks.h"
-#include "client/internal/walk/blocking_walk.h"
+#include "client/tools/attention/findings.h"
 #include "client/tools/cli/cluster/parts.h"
 #include "client/tools/cli/cluster/view.h"
 #include "client/tools/cli/key_text.h"
@@ -58,6 +57,21 @@ api::SplitsStatus SplitsIn(const ClusterView& view) {
   return status;
 }
 
+// Seconds since all of the group's replicas were compared. Nothing: they never were.
+std::optional<uint64_t> CheckedAge(const ClusterView& view, const api::GroupDescriptor& group) {
+  std::optional<uint64_t> age;
+  for (const api::Member& voter : group.voters()) {
+    const api::ReplicaStatus* replica = view.Replica(voter.node(), group.group());
+    if (replica == nullptr || !replica->has_checked_age_s()) continue;
+    age = std::min(age.value_or(UINT64_MAX), replica->checked_age_s());
+  }
+  return age;
+}
+
+std::string CheckedText(std::optional<uint64_t> age_s) {
+  return age_s ? attention::DurationInWords(static_cast<int64_t>(*age_s) * 1000) + " ago" : "never";
+}
+
 void PrintStatusJson(Context& context, const ClusterView& view,
                      const Result<api::ClusterResult>& placement) {
   JsonWriter json;
@@ -94,6 +108,7 @@ void PrintStatusJson(Context& context, const ClusterView& view,
     json.Name("first_bucket").Number(group.first_bucket());
     json.Name("last_bucket").Number(group.last_bucket());
     json.Name("leader_node").Number(view.LeaderNode(group.group()));
+    if (const auto age_s = CheckedAge(view, group)) json.Name("checked_age_s").Number(*age_s);
     json.Name("replicas").BeginArray();
     for (const api::Member& voter : group.voters()) {
       json.BeginObject().Name("node").Number(voter.node());
@@ -109,6 +124,8 @@ void PrintStatusJson(Context& context, const ClusterView& view,
         if (replica->stopped_before() != 0)
           json.Name("stopped_before").Number(replica->stopped_before());
         if (replica->forgotten()) json.Name("forgotten").Bool(true);
+        if (replica->unreadable()) json.Name("unreadable").Bool(true);
+        if (replica->doubt() != api::ReplicaStatus::NO_DOUBT) json.Name("differs").Bool(true);
       }
       if (const auto* follower = view.Follower(voter.node(), group.group())) {
         json.Name("lag_entries").Number(follower->lag_entries());
@@ -156,6 +173,9 @@ std::string ReplicasText(const ClusterView& view, const api::GroupDescriptor& gr
     if (replica != nullptr && !replica->failure().empty()) {
       absl::StrAppend(&text, " (", replica->failure(), ")");
     }
+    if (replica != nullptr && replica->unreadable()) text += " (unreadable)";
+    if (replica != nullptr && replica->doubt() != api::ReplicaStatus::NO_DOUBT)
+      text += " (differs)";
     const auto* follower = view.Follower(voter.node(), group.group());
     if (follower != nullptr && follower->lag_ms() >= kShownLag_ms) {
       absl::StrAppend(&text, " (", follower->lag_entries(), " behind, ", follower->lag_ms() / 1000,
@@ -170,7 +190,7 @@ void PrintStatus(Context& context, const ClusterView& view,
   PrintNodes(view);
   PrintLine("");
   std::vector<std::vector<std::string>> rows = {
-      {"GROUP", "BUCKETS", "LEADER", "TERM", "COMMIT", "REPLICAS (node:applied)"}};
+      {"GROUP", "BUCKETS", "LEADER", "TERM", "COMMIT", "REPLICAS (node:applied)", "CHECKED"}};
   for (const api::GroupDescriptor& group : view.map.groups()) {
     const api::ReplicaStatus* leader = view.Leader(group.group());
     bool meta = group.first_bucket() > group.last_bucket();
@@ -179,7 +199,8 @@ void PrintStatus(Context& context, const ClusterView& view,
          meta ? "meta" : absl::StrCat(group.first_bucket(), "-", group.last_bucket()),
          leader == nullptr ? "none" : absl::StrCat("node ", view.LeaderNode(group.group())),
          leader == nullptr ? "-" : absl::StrCat(leader->term()),
-         leader == nullptr ? "-" : absl::StrCat(leader->commit()), ReplicasText(view, group)});
+         leader == nullptr ? "-" : absl::StrCat(leader->commit()), ReplicasText(view, group),
+         CheckedText(CheckedAge(view, group))});
   }
   PrintColumns(rows);
   PrintLine("");
@@ -229,128 +250,6 @@ Exit Status(Context& context, bool strict) {
   if (placement.ok()) view->placement = *placement;
   (context.json ? PrintStatusJson : PrintStatus)(context, *view, placement);
   return strict && !RisksOf(*view).empty() ? kRefused : kOk;
-}
-
-// --------------------------------------------------------------------- digest
-
-struct GroupDigests {
-  uint64_t index = 0;
-  std::map<uint32_t, uint64_t> by_node;
-
-  bool equal() const {
-    for (const auto& [node, digest] : by_node) {
-      if (digest != by_node.begin()->second) return false;
-    }
-    return true;
-  }
-};
-
-Result<GroupDigests> DigestAtNewIndex(Client& client, const api::GroupDescriptor& group) {
-  Result<api::DigestResult> begun = client.BeginDigest(group.group(), WalkOptions()).Wait();
-  if (!begun.ok()) return begun.failure();
-  GroupDigests digests{.index = begun->index()};
-  for (const api::Member& voter : group.voters()) {
-    Result<api::DigestResult> one =
-        client.ReplicaDigest(group.group(), voter.node(), digests.index, WalkOptions()).Wait();
-    if (!one.ok()) {
-      Failure failure = one.failure();
-      failure.message = absl::StrCat("group ", group.group(), "'s replica on node ", voter.node(),
-                                     ": ", failure.message);
-      return failure;
-    }
-    digests.by_node[voter.node()] = one->digest();
-  }
-  return digests;
-}
-
-// A replica never gets a digest if a snapshot or a restart takes it past the index, or if it is
-// busy with other digests. Its refusal is that of a slow replica, so only the timeout tells.
-Result<GroupDigests> DigestGroup(Client& client, const api::GroupDescriptor& group) {
-  const auto is_missing = [](const Result<GroupDigests>& digests) {
-    return !digests.ok() && absl::StrContains(digests.message(), "no digest at that index");
-  };
-  Result<GroupDigests> digests = DigestAtNewIndex(client, group);
-  if (is_missing(digests)) digests = DigestAtNewIndex(client, group);
-  if (!is_missing(digests)) return digests;
-  Failure failure = digests.failure();
-  failure.message += ". A large group or a busy node needs a longer --timeout";
-  return failure;
-}
-
-// A replica may have moved since `group` was fetched. Its node then refuses, and the group's
-// present members are compared instead.
-Result<GroupDigests> DigestMembers(Client& client, api::GroupDescriptor group) {
-  constexpr int kMovesLimit = 5;
-  Result<GroupDigests> digests = DigestGroup(client, group);
-  for (int moves = 0; moves < kMovesLimit && !digests.ok(); ++moves) {
-    const Result<api::Map> map = client.ClusterMap(WalkOptions()).Wait();
-    if (!map.ok()) break;
-    const auto now = std::ranges::find(map->groups(), group.group(), &api::GroupDescriptor::group);
-    if (now == map->groups().end() || now->epoch() <= group.epoch()) break;
-    group = *now;
-    digests = DigestGroup(client, group);
-  }
-  return digests;
-}
-
-void PrintDigest(const Context& context, uint32_t group, const GroupDigests& digests) {
-  if (context.json) {
-    JsonWriter json;
-    json.BeginObject().Name("group").Number(group).Name("index").Number(digests.index);
-    json.Name("equal").Bool(digests.equal()).Name("digests").BeginObject();
-    for (const auto& [node, digest] : digests.by_node) {
-      json.Name(std::to_string(node)).String(absl::StrFormat("%016x", digest));
-    }
-    PrintLine(json.EndObject().EndObject().text());
-    return;
-  }
-  std::string line = absl::StrCat("group ", group, " at ", digests.index, ":");
-  for (const auto& [node, digest] : digests.by_node) {
-    absl::StrAppend(&line, "  node ", node, " ", absl::StrFormat("%016x", digest));
-  }
-  digests.equal() ? PrintLine(line + "  ", "equal") : PrintLine(line + "  DIFFER");
-}
-
-// A digest names no buckets. But an id has the same ones for ever.
-Covered CoveredByDigest(const GroupRange& range) {
-  api::BucketRange buckets;
-  buckets.set_first(range.first);
-  buckets.set_last(range.last);
-  return buckets;
-}
-
-// A group that fails is reported, and the others are still compared.
-Exit Digest(Context& context) {
-  BlockingWalk walk(context.client());
-  bool equal = true;
-  Exit worst = kOk;
-  // False: the group has split.
-  const auto compare = [&](uint32_t id) {
-    const auto& groups = walk.map().groups();
-    const auto group = std::ranges::find(groups, id, &api::GroupDescriptor::group);
-    if (group == groups.end()) return true;
-    const Result<GroupDigests> digests = DigestMembers(context.client(), *group);
-    if (digests.code() == api::GROUP_SPLIT) return false;
-    if (digests.ok()) {
-      PrintDigest(context, id, *digests);
-      equal = equal && digests->equal();
-    } else {
-      worst = Report(context, digests.failure());
-    }
-    return true;
-  };
-  std::optional<WalkStep> step = walk.Next();
-  compare(kMetaGroup);  // It owns no bucket, so the walk does not visit it.
-  for (; step; step = walk.Next()) {
-    if (compare(step->range.group)) {
-      walk.Advance(*step, CoveredByDigest(step->range));
-    } else {
-      walk.Refused(*step, {Outcome::kRefused, api::GROUP_SPLIT, ""});
-    }
-  }
-  if (walk.failure()) worst = Report(context, *walk.failure());
-  if (!equal) PrintError("replicas differ");
-  return equal ? worst : kRefused;
 }
 
 // --------------------------------------------------------------------- leader
@@ -471,10 +370,8 @@ void AddClusterCommands(CLI::App& app, Context& context, Exit& exit) {
   status->add_flag("--strict", *strict,
                    "Exit code 1 if there is a warning: the cluster is less safe than it should be");
   status->callback([&, strict] { exit = Status(context, *strict); });
-  cluster
-      ->add_subcommand("digest",
-                       "Compare every group's replicas at one index; exit code 1 if any differ")
-      ->callback([&] { exit = Digest(context); });
+  AddDigest(*cluster, context, exit);
+  AddReconcile(*cluster, context, exit);
   AddVerifyIndex(*cluster, context, exit);
   AddMoveCommands(*cluster, context, exit);
   AddRollingRestart(*cluster, context, exit);

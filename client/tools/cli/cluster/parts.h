@@ -15,6 +15,8 @@ void AddRollingRestart(CLI::App& cluster, Context& context, Exit& exit);
 void AddHot(CLI::App& cluster, Context& context, Exit& exit);
 void AddBugReport(CLI::App& cluster, Context& context, Exit& exit);
 void AddErase(CLI::App& cluster, Context& context, Exit& exit);
+void AddDigest(CLI::App& cluster, Context& context, Exit& exit);
+void AddReconcile(CLI::App& cluster, Context& context, Exit& exit);
 void AddRepairTime(CLI::App& cluster, Context& context, Exit& exit);
 
 // --- attention.cc: both ask the cluster what applications suffer from
