@@ -239,6 +239,57 @@ groups:
             data folder away, and start it with an empty one at the same address. Do that only
             while all groups have leaders: otherwise this node may have the last copy of some writes.
 
+      - alert: FastpathReplicasDiffer
+        expr: fastpath_replicas_differing > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: >-
+            The Fastpath node {{ $labels.instance }} finds that replicas differ. Groups: {{ $value }}.
+          description: >-
+            The cluster does not decide which replica is right. `fastpath cluster status` names the
+            groups. Follow "Replicas differ" in the runbook.
+
+      - alert: FastpathRowsUnreadable
+        expr: fastpath_replicas_unreadable > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: >-
+            The disk of the Fastpath node {{ $labels.instance }} cannot read some rows. Replicas that
+            are not repaired yet: {{ $value }}.
+          description: >-
+            If no other replica is whole, the calls that need these rows fail. Follow "A damaged disk"
+            in the runbook.
+
+      - alert: FastpathDiskFailing
+        expr: fastpath_disk_failing > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: The disk of the Fastpath node {{ $labels.instance }} keeps failing.
+          description: Repairs do not last. Replace the disk; see "A damaged disk" in the runbook.
+
+      - alert: FastpathDiskReadsFailed
+        expr: increase(fastpath_engine_failed_reads_total[1h]) > 0 unless fastpath_replicas_unreadable > 0 unless fastpath_disk_failing > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: Reads from the disk of the Fastpath node {{ $labels.instance }} have failed.
+          description: All its replicas can be read again. Check the disk; see "A damaged disk" in the runbook.
+
+      - alert: FastpathChecksOverdue
+        expr: fastpath_checks_overdue > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            The Fastpath node {{ $labels.instance }} has not compared all replicas for two weeks.
+            Groups: {{ $value }}.
+          description: Run `fastpath cluster digest`, which says why a replica has no digest.
+
       - alert: FastpathPoisonedEntry
         expr: sum by (job) (fastpath_replicas_poisoned) > 0
         for: 1m

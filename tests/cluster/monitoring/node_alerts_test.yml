@@ -233,6 +233,66 @@ tests:
         exp_samples: [{labels: '{alertname="FastpathReplicaStopped"}', value: 1}]
       - {eval_time: 40m, expr: ALERTS, exp_samples: []}
 
+  - name: FastpathReplicasDiffer
+    interval: 1m
+    input_series:
+      - {series: 'up{job="fastpath-node", instance="a"}', values: 1x150}
+      - {series: 'fastpath_replicas_differing{job="fastpath-node", instance="a"}', values: 0x10 1x20 0x20}
+    promql_expr_test:
+      - {eval_time: 10m, expr: ALERTS, exp_samples: []}
+      - eval_time: 20m
+        expr: count by (alertname) (ALERTS{alertstate="firing"})
+        exp_samples: [{labels: '{alertname="FastpathReplicasDiffer"}', value: 1}]
+      - {eval_time: 40m, expr: ALERTS, exp_samples: []}
+
+  - name: FastpathRowsUnreadable
+    interval: 1m
+    input_series:
+      - {series: 'up{job="fastpath-node", instance="a"}', values: 1x150}
+      - {series: 'fastpath_replicas_unreadable{job="fastpath-node", instance="a"}', values: 0x10 2x20 0x20}
+    promql_expr_test:
+      - {eval_time: 10m, expr: ALERTS, exp_samples: []}
+      - eval_time: 20m
+        expr: count by (alertname) (ALERTS{alertstate="firing"})
+        exp_samples: [{labels: '{alertname="FastpathRowsUnreadable"}', value: 1}]
+      - {eval_time: 40m, expr: ALERTS, exp_samples: []}
+
+  - name: FastpathDiskFailing
+    interval: 1m
+    input_series:
+      - {series: 'up{job="fastpath-node", instance="a"}', values: 1x150}
+      - {series: 'fastpath_disk_failing{job="fastpath-node", instance="a"}', values: 0x10 1x20 0x20}
+    promql_expr_test:
+      - {eval_time: 10m, expr: ALERTS, exp_samples: []}
+      - eval_time: 20m
+        expr: count by (alertname) (ALERTS{alertstate="firing"})
+        exp_samples: [{labels: '{alertname="FastpathDiskFailing"}', value: 1}]
+      - {eval_time: 40m, expr: ALERTS, exp_samples: []}
+
+  - name: FastpathDiskReadsFailed
+    interval: 1m
+    input_series:
+      - {series: 'up{job="fastpath-node", instance="a"}', values: 1x150}
+      - {series: 'fastpath_engine_failed_reads_total{job="fastpath-node", instance="a"}', values: 0x10 3x140}
+    promql_expr_test:
+      - {eval_time: 10m, expr: ALERTS, exp_samples: []}
+      - eval_time: 20m
+        expr: count by (alertname) (ALERTS{alertstate="firing"})
+        exp_samples: [{labels: '{alertname="FastpathDiskReadsFailed"}', value: 1}]
+      - {eval_time: 100m, expr: ALERTS, exp_samples: []}
+
+  - name: FastpathChecksOverdue
+    interval: 1m
+    input_series:
+      - {series: 'up{job="fastpath-node", instance="a"}', values: 1x150}
+      - {series: 'fastpath_checks_overdue{job="fastpath-node", instance="a"}', values: 0x10 1x80 0x60}
+    promql_expr_test:
+      - {eval_time: 10m, expr: ALERTS, exp_samples: []}
+      - eval_time: 80m
+        expr: count by (alertname) (ALERTS{alertstate="firing"})
+        exp_samples: [{labels: '{alertname="FastpathChecksOverdue"}', value: 1}]
+      - {eval_time: 100m, expr: ALERTS, exp_samples: []}
+
   - name: FastpathOlderDisk
     interval: 1m
     input_series:
