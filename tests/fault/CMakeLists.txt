@@ -19,6 +19,8 @@ fastpath_test(fault_many_groups many_groups_test.cc TIMEOUT 400)
 fastpath_test(fault_growth growth_test.cc TIMEOUT 900)
 fastpath_test(fault_overload overload_test.cc TIMEOUT 400)
 fastpath_test(fault_debug debug_test.cc TIMEOUT 300)
+fastpath_test(fault_reconcile reconcile_test.cc TIMEOUT 300)
+target_link_libraries(fault_tests PRIVATE fastpath_storage)
 fastpath_test(fault_pages pages_test.cc TIMEOUT 300)
 fastpath_test(fault_bad_input bad_input_test.cc TIMEOUT 300)
 
@@ -36,7 +38,7 @@ target_include_directories(fault_tests PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/readm
 add_dependencies(fault_tests fastpathd fastpath fastpath_disk_shim)
 foreach(suite fault_kill fault_disk fault_many_groups fault_overload fault_debug fault_bad_input
         fault_growth fault_pages fault_transact_client fault_transactions fault_indexes fault_subscription
-        fault_regions)
+        fault_regions fault_reconcile)
   fastpath_cluster_suite(${suite})
   set_tests_properties(${suite} PROPERTIES LABELS "slow;rocksdb")
 endforeach()
@@ -81,6 +83,13 @@ set_tests_properties(fault_sick PROPERTIES TIMEOUT 600 LABELS "slow;rocksdb" ENV
 if(NOT FASTPATH_SANITIZE)
   set_property(TEST fault_sick APPEND PROPERTY ENVIRONMENT "FASTPATH_SHIM=$<TARGET_FILE:fastpath_disk_shim>"
                "FASTPATH_SHIFTED_CLOCK=$<TARGET_FILE:release_shifted_clock>")
+endif()
+
+if(NOT FASTPATH_SANITIZE) # Sanitizers allow no preloaded library.
+  add_test(NAME fault_storage COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/storage/storage_test.py)
+  fastpath_cluster_suite(fault_storage)
+  set_tests_properties(fault_storage PROPERTIES TIMEOUT 10800 LABELS "slow;rocksdb" ENVIRONMENT
+    "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>;FASTPATH_SHIM=$<TARGET_FILE:fastpath_disk_shim>;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/support")
 endif()
 
 foreach(suite crashes poison blocked_log held_version)

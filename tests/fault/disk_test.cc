@@ -1,12 +1,10 @@
-// Disk faults under real processes (cases 10 and 14 to 20 of tests/DESIGN.md). A preloaded library
-// makes syncs fail or slow. Power cuts and full disks need filesystems of their own, and so root:
-// without it those tests are skipped and say so.
+// Full and slow disks under real processes, and a follower that needs a snapshot (cases 10, 18 and
+// 19 of tests/DESIGN.md). A full disk is a filesystem of its own, which needs root. storage/ has
+// power cuts, failed calls and damaged files.
 #include <gtest/gtest.h>
-#include <signal.h>
 
 #include <algorithm>
 #include <filesystem>
-#include <fstream>
 #include <thread>
 
 #include "absl/strings/str_cat.h"
@@ -53,10 +51,6 @@ bool LedByOthers(const Cluster& cluster, int node, uint32_t groups) {
   return true;
 }
 
-void ExpectProgress(const Workload& workload) {
-  EXPECT_TRUE(workload.WaitForEachClient(100, seconds(120))) << "a client gets no answers";
-}
-
 void ExpectEqualDigests(const Cluster& cluster) {
   const CommandResult digest = cluster.Fastpath({"cluster", "digest"});
   EXPECT_EQ(digest.code, 0) << digest.output;
@@ -84,13 +78,8 @@ void ExpectAllIsKept(Workload& workload, const Cluster& cluster) {
   if (HasFatalFailure()) return;           \
   (workload).Start()
 
-void Restart(Cluster& cluster, int node) {
-  cluster.Start(node);
-  cluster.WaitUntilServing();
-}
-
 // One filesystem a node.
-class OwnDisks : public testing::Test {
+class FilledDisk : public testing::Test {
  protected:
   void Mount(const std::string& name, uint64_t bytes) {
     folder_ = std::make_unique<TemporaryFolder>(name);
@@ -109,42 +98,6 @@ class OwnDisks : public testing::Test {
   std::unique_ptr<TemporaryFolder> folder_;
   std::vector<std::unique_ptr<LoopDisk>> disks_;
 };
-
-using PowerCut = OwnDisks;
-
-TEST_F(PowerCut, OfOneNodeThenOfAllLosesNothingAcknowledged) {
-  Mount("power-cut", 256u << 20);
-  if (IsSkipped()) return;
-  Cluster cluster({.name = "power-cut-logs", .groups = 4, .folders = Folders(), .config = kSmall});
-  // With short pauses a cut meets writes that are not synced yet.
-  Workload workload(
-      {.endpoints = cluster.endpoints(), .pause = milliseconds(1), .deadline = milliseconds(3000)});
-  START_OR_RETURN(cluster, workload);
-  ExpectProgress(workload);
-
-  const int victim = std::max(0, cluster.LeaderOf(1));
-  disks_[victim]->PowerCut();
-  EXPECT_EQ(cluster.process(victim).WaitForEnd(seconds(60)), 1) << "a node outlived its disk\n"
-                                                                << cluster.log(victim);
-  cluster.Kill(victim);
-  disks_[victim]->Remount();
-  Restart(cluster, victim);
-  if (HasFatalFailure()) return;
-  ExpectProgress(workload);
-
-  for (const auto& disk : disks_) disk->PowerCut();
-  cluster.KillAll();
-  for (const auto& disk : disks_) disk->Remount();
-  for (int node = 0; node < 3; ++node) cluster.Start(node);
-  cluster.WaitUntilServing();
-  if (HasFatalFailure()) return;
-  ExpectProgress(workload);
-  ExpectAllIsKept(workload, cluster);
-}
-
-// -------------------------------------------------------------------- full disks
-
-using FilledDisk = OwnDisks;
 
 bool RefusedForSpace(client::Client& client, const std::string& key) {
   const auto put = client.Put("fault", MakeItem({{"k", key}, {"v", "there"}})).Wait();
@@ -268,27 +221,6 @@ TEST_F(FilledDisk, OfAllNodesRefusesWritesUntilThereIsSpaceAgain) {
   ExpectAllIsKept(workload, cluster);
 }
 
-TEST(FailedSync, StopsTheNodeTheClusterGoesOnAndARestartWorks) {
-  Cluster cluster({.name = "failed-sync", .groups = 4, .shim = true});
-  Workload workload({.endpoints = cluster.endpoints(), .deadline = milliseconds(3000)});
-  START_OR_RETURN(cluster, workload);
-  ExpectProgress(workload);
-
-  const int victim = std::max(0, cluster.LeaderOf(1));
-  cluster.SetShim(victim, "eio");
-  EXPECT_EQ(cluster.process(victim).WaitForEnd(seconds(60)), 1) << "a node outlived a failed sync\n"
-                                                                << cluster.log(victim);
-  EXPECT_NE(cluster.log(victim).find("Input/output error"), std::string::npos)
-      << cluster.log(victim);
-  client::Client client = Connect(cluster);
-  EXPECT_TRUE(PutOne(client, "after"));
-  cluster.SetShim(victim, "");
-  cluster.Kill(victim);
-  Restart(cluster, victim);
-  if (HasFatalFailure()) return;
-  ExpectAllIsKept(workload, cluster);
-}
-
 TEST(SlowDisk, TheLeaderStepsDown) {
   constexpr uint32_t kGroups = 4;
   Cluster cluster({.name = "slow-disk", .groups = kGroups, .shim = true});
@@ -305,8 +237,6 @@ TEST(SlowDisk, TheLeaderStepsDown) {
   if (HasFatalFailure()) return;
   ExpectAllIsKept(workload, cluster);
 }
-
-// ------------------------------------------------------------------- a laggard
 
 uint64_t SnapshotsInstalled(const Cluster& cluster, int node) {
   RawConnection http;
@@ -351,99 +281,6 @@ TEST(Laggard, PastTheLogLimitGetsASnapshotWhileWritesGoOn) {
   EXPECT_GT(workload.acknowledged(), before) << "writes go on meanwhile";
   cluster.WaitUntilServing();
   if (HasFatalFailure()) return;
-  ExpectAllIsKept(workload, cluster);
-}
-
-// ------------------------------------------------------------------- corruption
-
-// Flips one bit in the middle of every file that `wanted` picks below `folder`; how many. Not of a
-// zero: between batches of the log those are padding, which nobody reads.
-int Damage(const std::string& folder, const std::function<bool(const std::string&)>& wanted) {
-  int damaged = 0;
-  for (const auto& entry : fs::recursive_directory_iterator(folder)) {
-    if (!entry.is_regular_file() || !wanted(entry.path().filename().string())) continue;
-    std::fstream file(entry.path(), std::ios::in | std::ios::out | std::ios::binary);
-    const std::string bytes = ReadFile(entry.path().string());
-    const size_t written = bytes.find_last_not_of('\0');  // The rest is preallocated.
-    if (written == std::string::npos) continue;
-    const auto at = static_cast<std::streamoff>(bytes.find_first_not_of('\0', written / 3));
-    file.seekg(at);
-    const auto byte = static_cast<char>(file.get());
-    file.seekp(at);
-    file.put(static_cast<char>(byte ^ 0x10));
-    ++damaged;
-  }
-  return damaged;
-}
-
-// The node ended by itself, or says of a replica that it has stopped.
-bool Refuses(Cluster& cluster, int node) {
-  if (!cluster.process(node).running()) return true;
-  api::Request request;
-  request.set_id(1);
-  request.mutable_status();
-  const auto reply = Ask(cluster.client_port(node), request, seconds(1));
-  return reply && std::any_of(reply->status().replicas().begin(), reply->status().replicas().end(),
-                              [](const auto& replica) { return !replica.failure().empty(); });
-}
-
-// One node's files are damaged while it is down. It must refuse its store, or what of it turns out
-// to be damaged, and say why; with an empty folder it comes back as another node and gets its
-// replicas.
-void ExpectRefusedAndReplaced(Cluster& cluster, int victim, const std::string& part,
-                              const std::function<bool(const std::string&)>& wanted) {
-  SCOPED_TRACE(part);
-  cluster.Kill(victim);
-  const auto newest = static_cast<uint32_t>(cluster.Map().nodes_size() + 1);
-  const std::string data = cluster.folder(victim);
-  ASSERT_GT(Damage(data + "/" + part, wanted), 0);
-  const size_t said = cluster.log(victim).size();
-  cluster.Start(victim);
-  EXPECT_TRUE(WaitFor([&] { return Refuses(cluster, victim); }, seconds(60)));
-  const std::string log = cluster.log(victim).substr(said);
-  EXPECT_NE(log.find("reason="), std::string::npos) << log;
-  const size_t line = log.rfind('\n', log.find("reason=")) + 1;
-  std::printf("%s: %s\n", part.c_str(), log.substr(line, log.find('\n', line) - line).c_str());
-  cluster.Kill(victim);
-  fs::remove_all(data);
-  cluster.Start(victim);
-  const auto replaced = [&] {
-    const api::Map map = cluster.Map();
-    return map.groups_size() > 0 &&
-           std::all_of(map.groups().begin(), map.groups().end(), [&](const auto& group) {
-             return group.voters_size() == 3 && group.learners_size() == 0 &&
-                    std::any_of(group.voters().begin(), group.voters().end(),
-                                [&](const auto& voter) { return voter.node() == newest; });
-           });
-  };
-  EXPECT_TRUE(WaitFor(replaced, seconds(120))) << cluster.Map().ShortDebugString();
-  cluster.WaitUntilServing();
-  const CommandResult all = cluster.Fastpath({"--timeout", "60", "cluster", "wait"});
-  EXPECT_EQ(all.code, 0) << "the node that is gone is not waited for: " << all.output;
-  const CommandResult status = cluster.Fastpath({"cluster", "status"});
-  EXPECT_EQ(status.output.find("error"), std::string::npos) << status.output;
-}
-
-TEST(Corruption, OfLogManifestOrTablesRefusesTheStoreWhichIsReplaced) {
-  Cluster cluster({.name = "corruption", .groups = 4, .config = kSmall});
-  Workload workload({.endpoints = cluster.endpoints()});
-  START_OR_RETURN(cluster, workload);
-  ExpectProgress(workload);
-  // The log of a node that goes on from it has valid batches past the damage.
-  ExpectRefusedAndReplaced(cluster, 1, "log", [](const std::string& name) {
-    return name.find("LOCK") == std::string::npos;
-  });
-  if (testing::Test::HasFailure()) return;
-  ExpectRefusedAndReplaced(cluster, 2, "engine",
-                           [](const std::string& name) { return name.rfind("MANIFEST", 0) == 0; });
-  if (testing::Test::HasFailure()) return;
-  // Damage in these is found only when it is read, while the clients go on.
-  cluster.process(0).Signal(SIGTERM);
-  EXPECT_EQ(cluster.process(0).WaitForEnd(seconds(30)), 0);
-  ExpectRefusedAndReplaced(cluster, 0, "engine", [](const std::string& name) {
-    return name.size() > 4 && name.substr(name.size() - 4) == ".sst";
-  });
-  if (testing::Test::HasFailure()) return;
   ExpectAllIsKept(workload, cluster);
 }
 

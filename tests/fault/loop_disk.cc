@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <gtest/gtest.h>
-#include <sys/ioctl.h>
 #include <unistd.h>
 
 #include <cstring>
@@ -14,13 +13,6 @@
 #include "tests/fault/process.h"
 
 namespace fastpath::fault {
-namespace {
-
-// linux/ext4.h of newer kernels; the numbers are never-change.
-constexpr unsigned long kShutdown = _IOR('X', 125, uint32_t);
-constexpr uint32_t kWithoutFlushingTheJournal = 2;
-
-}  // namespace
 
 LoopDisk::LoopDisk(std::string at, uint64_t bytes) : at_(std::move(at)), image_(at_ + ".img") {
   std::filesystem::create_directories(at_);
@@ -35,10 +27,13 @@ LoopDisk::LoopDisk(std::string at, uint64_t bytes) : at_(std::move(at)), image_(
     why_not_ = absl::StrCat("no image: ", std::strerror(errno));
     return;
   }
-  if (Run("/usr/sbin/mkfs.ext4", absl::StrCat("-q -m 0 ", image_))) Mount();
+  mounted_ = Run("/usr/sbin/mkfs.ext4", absl::StrCat("-q -m 0 ", image_)) &&
+             Run("/usr/bin/mount", absl::StrCat("-o loop ", image_, " ", at_));
 }
 
-LoopDisk::~LoopDisk() { Unmount(); }
+LoopDisk::~LoopDisk() {
+  if (mounted_) Run("/usr/bin/umount", at_);
+}
 
 bool LoopDisk::Run(const std::string& program, const std::string& arguments) {
   std::vector<std::string> command = {program};
@@ -47,34 +42,6 @@ bool LoopDisk::Run(const std::string& program, const std::string& arguments) {
   if (result.code == 0) return true;
   why_not_ = absl::StrCat(program, " ", arguments, ": ", result.output);
   return false;
-}
-
-void LoopDisk::Mount() {
-  mounted_ = Run("/usr/bin/mount", absl::StrCat("-o loop ", image_, " ", at_));
-}
-
-void LoopDisk::Unmount() {
-  if (mounted_) Run("/usr/bin/umount", at_);
-  mounted_ = false;
-}
-
-void LoopDisk::PowerCut() {
-  const int folder = open(at_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  uint32_t flags = kWithoutFlushingTheJournal;
-  EXPECT_EQ(ioctl(folder, kShutdown, &flags), 0) << std::strerror(errno);
-  close(folder);
-}
-
-// A mount namespace that another process has made meanwhile keeps the dead filesystem alive, and
-// the same image would give that filesystem again. So this mounts a copy.
-void LoopDisk::Remount() {
-  Unmount();
-  const std::string copy = image_ + ".new";
-  if (Run("/bin/cp", absl::StrCat("--sparse=always ", image_, " ", copy))) {
-    std::filesystem::rename(copy, image_);
-  }
-  Mount();
-  EXPECT_EQ(why_not_, "");
 }
 
 void LoopDisk::Fill() {

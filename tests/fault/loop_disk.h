@@ -1,4 +1,4 @@
-// A filesystem for one node that can lose power and can be full: ext4 on a loop device. It needs
+// A filesystem for one node that can be full: ext4 on a loop device. It needs
 // root; without it why_not() says so and the test skips.
 //
 // One thread. The owner ends the processes that use it before destroying it.
@@ -20,10 +20,6 @@ class LoopDisk {
   const std::string& path() const { return at_; }
   const std::string& why_not() const { return why_not_; }  // Empty: mounted.
 
-  // Nothing that was not synced reaches the device; every later operation fails with EIO.
-  void PowerCut();
-  void Remount();  // Mounts the data that the device kept. The disk must not be in use.
-
   // Takes all the space that is left, by a file beside those of the node; again, what was freed
   // since. Free gives it back.
   void Fill();
@@ -32,8 +28,6 @@ class LoopDisk {
  private:
   std::string ballast() const { return at_ + "/ballast"; }
   bool Run(const std::string& program, const std::string& arguments);
-  void Mount();
-  void Unmount();
 
   const std::string at_;
   const std::string image_;
