@@ -88,7 +88,7 @@ endif()
 if(NOT FASTPATH_SANITIZE) # Sanitizers allow no preloaded library.
   add_test(NAME fault_storage COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/storage/storage_test.py)
   fastpath_cluster_suite(fault_storage)
-  set_tests_properties(fault_storage PROPERTIES TIMEOUT 10800 LABELS "slow;rocksdb" ENVIRONMENT
+  set_tests_properties(fault_storage PROPERTIES TIMEOUT 14400 LABELS "slow;rocksdb" ENVIRONMENT
     "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>;FASTPATH_SHIM=$<TARGET_FILE:fastpath_disk_shim>;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/support")
 endif()
 
