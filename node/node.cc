@@ -65,7 +65,8 @@ Node::~Node() {
 void Node::Fail(absl::Status why) {
   if (failed_) return;
   failed_ = true;
-  spdlog::critical("node_failed reason=\"{}\"", std::string(why.message()));
+  spdlog::critical("node_failed reason=\"{}\"{}", std::string(why.message()),
+                   absl::IsDataLoss(why) ? " help=\"'A damaged disk' in RUNBOOK.md\"" : "");
   ports_.executor->Post(lifetime_.Guard([this, why] { callbacks_.failed(why); }));
 }
 

@@ -179,6 +179,7 @@ placement::Group Census::Describe(const api::GroupDescriptor& descriptor,
   if (!layout.node(reported.leader).live) return out;
   out.leader = reported.leader;
   out.steady = reported.epoch == descriptor.epoch() && !reported.news.changing();
+  out.disputed.assign(reported.news.disputed().begin(), reported.news.disputed().end());
   // During an upgrade, a group can be ahead of meta. An older program could not load its state.
   if (layout.upgrading) {
     for (const auto& [node, described] : layout.nodes) {

@@ -135,6 +135,7 @@ peer::GroupNews GroupWatch::NewsOf(const Replica& replica) {
   news.set_checked_bytes(replica.soundness().checked_bytes);
   for (const raft::Raft::Progress& progress : replica.raft().progress()) {
     if (!progress.voter) news.set_learner_match(progress.match);
+    if (!replica.MayGiveUp(progress.member.node)) news.add_disputed(progress.member.node);
     // Another node must take a replica that its disk cannot hold.
     const auto said = replica.soundness().ConditionOf(progress.member.replica);
     if (!progress.voter || (progress.active && !(said && said->disk_fails()))) continue;

@@ -243,6 +243,7 @@ class Replica final : public raft::StateMachine {
   peer::ReadDigestResult DigestAt(raft::Index index, peer::ReadDigest::Need need);
   Soundness& soundness() { return soundness_; }
   const Soundness& soundness() const { return soundness_; }
+  bool MayGiveUp(raft::NodeId node) const;  // Whether the voter there may be removed.
   Digests& digests() { return digests_; }
   bool has_state() const { return machine_ != nullptr || unloaded_.has_value(); }
 
@@ -359,7 +360,6 @@ class Replica final : public raft::StateMachine {
   bool LeadsAsLastResort() const;
   void UpdateShunned();
   std::string WhyShunned() const;
-  bool MayGiveUp(raft::NodeId node) const;  // Whether the voter there may be removed.
   void EndWaitForRepair();
   void RowsReplaced(raft::Index index);
 

@@ -48,6 +48,7 @@ struct Group {
   bool steady = true;   // Its leader has applied these members, and is not changing them.
   Nodes silent;         // Voters that do not answer the leader.
   Nodes lost;           // Those of them that are due to be replaced.
+  Nodes disputed;       // Voters that differ from others. They stay until an operator has chosen.
   Nodes barred;         // Nodes to which a move has stalled lately.
   // The weights of one of its replicas and of its leader. A usual group has 1.
   uint32_t weight = 1;

@@ -137,6 +137,7 @@ class ReplicaPlanner {
   uint32_t LostVoter(const Group& group) const {
     uint32_t first = 0;
     for (const uint32_t voter : group.voters) {
+      if (Has(group.disputed, voter)) continue;
       const Node& node = layout_.node(voter);
       const bool left = node.leaving() && !node.live && Has(group.silent, voter);
       if (!node.gone && !left && !Has(group.lost, voter)) continue;
@@ -149,7 +150,8 @@ class ReplicaPlanner {
   bool Hopeless(const Group& group, const api::Move& move) const {
     const Node& to = layout_.node(move.to());
     if (to.away || to.gone || to.unfit || to.leaving() || Has(group.barred, move.to())) return true;
-    if (!KeepsStrict(group, move.from(), move.to())) return true;
+    if (!KeepsStrict(group, move.from(), move.to()) || Has(group.disputed, move.from()))
+      return true;
     if (move.from() == 0) return group.voters.size() >= layout_.replication_factor;
     const bool in_the_way = layout_.Answers(group, move.from()) && LostVoter(group) != 0;
     return in_the_way || !Has(group.voters, move.from());
@@ -264,6 +266,10 @@ class ReplicaPlanner {
   }
 
   bool RequireHealthy(const Group& group) {
+    if (!group.disputed.empty()) {
+      Wait(absl::StrCat("group ", group.id, "'s replicas differ; see `cluster reconcile`"));
+      return false;
+    }
     for (const uint32_t voter : group.voters) {
       if (layout_.Answers(group, voter)) continue;
       Wait(absl::StrCat("group ", group.id, "'s replica on node ", voter, " does not answer"));

@@ -90,6 +90,9 @@ TEST(Reconcile, Case20_ShowsTheDifferingRowsAndRebuildsTheMajorityFromTheNamedNo
   EXPECT_THAT(
       cluster.Fastpath({"--timeout", "60", "item", "get", "things", "--key", "precious"}).output,
       HasSubstr(R"("n":7)"));
+  const CommandResult partial = cluster.Fastpath({"cluster", "reconcile", "1"});
+  EXPECT_NE(partial.code, 0);
+  EXPECT_THAT(partial.output, HasSubstr("the replica on node 1 is down or unreadable"));
 }
 
 }  // namespace

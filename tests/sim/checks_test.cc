@@ -295,7 +295,12 @@ TEST_F(Checked, TheMinorityVotesButNeitherLeadsNorServesNorIsReplaced) {
     EXPECT_EQ(StatusOf(odd).doubt(), Status::MINORITY);
     EXPECT_THAT(cluster().WarningsOf(odd), HasSubstr("the replicas of group 1 differ"));
     EXPECT_FALSE(Ok(HandOver(1, cluster().IdOf(odd))));
-    Outage(odd, Death::kPower, kMinute);
+    cluster().Kill(odd, Death::kPower);
+    RunFor(kMinute);
+    const api::ClusterResult plan = Must(AskMeta(RequestOf("cluster {}"))).cluster();
+    EXPECT_THAT(plan.waits_for(), HasSubstr("group 1's replicas differ"));
+    EXPECT_EQ(plan.moves_size(), 0);
+    cluster().Start(odd);
     EXPECT_THAT(Warnings(), HasSubstr("the replicas of group 1 differ"));
     for (int round = 0; round < 3; ++round) {
       ExpectEveryReadToFind("1");

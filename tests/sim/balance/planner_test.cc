@@ -224,6 +224,24 @@ TEST_F(Planner, ASilentVoterHoldsBalanceBackUntilItIsLost) {
   EXPECT_THAT(Next().drop, IsEmpty()) << "a group never shrinks";
 }
 
+TEST_F(Planner, NoLeaderOfAGroupWithASilentVoterMoves) {
+  Make(3, 8);
+  EXPECT_FALSE(PlanLeaders(layout, 100).empty());
+  for (Group& group : layout.groups) group.silent = {2};
+  EXPECT_THAT(PlanLeaders(layout, 100), IsEmpty());
+}
+
+TEST_F(Planner, ALostVoterThatDiffersStays) {
+  Make(4, 1);
+  Lose(2);
+  layout.groups[0].move = Next().begin.at(0);
+  layout.groups[0].disputed = {2};
+  EXPECT_EQ(Next().cancelled.size(), 1u);
+  layout.groups[0].move.reset();
+  EXPECT_THAT(Next().begin, IsEmpty());
+  EXPECT_EQ(Next().waits_for, "group 0's replicas differ; see `cluster reconcile`");
+}
+
 TEST_F(Planner, ALeaderWithALowerReplicationFactorShrinksNoGroup) {
   Make(6, 1, {1, 2, 3, 4, 5});
   layout.groups[0].silent = layout.groups[0].lost = {2};

@@ -168,8 +168,11 @@ Result<Differences> CompareRows(const Context& context, std::vector<ReplicaRows>
   }
 }
 
-// The group's voters whose nodes answer, by node.
-using Voters = std::map<uint32_t, api::ReplicaStatus>;
+// A group's voters, by node.
+struct Voters {
+  std::map<uint32_t, api::ReplicaStatus> running;
+  std::set<uint32_t> down;
+};
 
 Result<Voters> LookAtVoters(Context& context, uint32_t id) {
   const Result<ClusterView> view = Look(context.client(), kReconcilePatience);
@@ -182,14 +185,27 @@ Result<Voters> LookAtVoters(Context& context, uint32_t id) {
   Voters voters;
   for (const api::Member& voter : group->voters()) {
     const api::ReplicaStatus* replica = view->Replica(voter.node(), id);
-    if (replica != nullptr && replica->failure().empty()) voters[voter.node()] = *replica;
+    if (replica != nullptr && replica->failure().empty()) {
+      voters.running[voter.node()] = *replica;
+    } else {
+      voters.down.insert(voter.node());
+    }
   }
   return voters;
 }
 
 template <class Holds>
 bool AnyVoter(const Voters& voters, Holds holds) {
-  return std::ranges::any_of(voters, [&](const auto& voter) { return holds(voter.second); });
+  return std::ranges::any_of(voters.running,
+                             [&](const auto& voter) { return holds(voter.second); });
+}
+
+Exit SayWhichAreLeftOut(const std::set<uint32_t>& nodes) {
+  for (const uint32_t node : nodes) {
+    PrintError(absl::StrCat("the replica on node ", node, " is down or unreadable, so it was not ",
+                            "compared. To give up its rows, name another node with --from"));
+  }
+  return nodes.empty() ? kOk : kUnknown;
 }
 
 // Replicas keep the rows of a digest point only once they know that they differ.
@@ -207,13 +223,20 @@ Exit ShowDifferences(Context& context, const ReconcileOptions& options, const Vo
   api::GroupDescriptor readable;
   readable.set_group(options.group);
   readable.set_epoch(UINT64_MAX);  // These are compared, whatever the map says later.
-  for (const auto& [node, replica] : voters) {
-    if (!replica.unreadable()) readable.add_voters()->set_node(node);
+  std::set<uint32_t> left_out = voters.down;
+  for (const auto& [node, replica] : voters.running) {
+    if (replica.unreadable()) {
+      left_out.insert(node);
+    } else {
+      readable.add_voters()->set_node(node);
+    }
   }
+  const Exit if_equal = SayWhichAreLeftOut(left_out);
+  if (readable.voters().empty()) return if_equal;
   const Result<GroupDigests> digests = DigestMembers(context.client(), readable);
   if (!digests.ok()) return Report(context, digests.failure());
   PrintDigest(context, options.group, *digests);
-  if (digests->equal()) return kOk;
+  if (digests->equal()) return if_equal;
   AwaitVerdict(context, options.group, digests->index);
   const auto point = context.client().BeginDigest(options.group, WalkOptions()).Wait();
   if (!point.ok()) return Report(context, point.failure());
@@ -242,7 +265,7 @@ Result<bool> AwaitRebuild(Context& context, uint32_t group, uint64_t index) {
     const auto unsettled = [index](const Status& replica) {
       return replica.checked_index() < index || replica.doubt() != Status::NO_DOUBT;
     };
-    if (!voters->empty() && !AnyVoter(*voters, unsettled)) return true;
+    if (!voters->running.empty() && !AnyVoter(*voters, unsettled)) return true;
     const auto now = std::chrono::steady_clock::now();
     const auto works = [](const Status& replica) {
       return replica.checking() || replica.doubt() == Status::OVERRULED;
@@ -256,8 +279,8 @@ Result<bool> AwaitRebuild(Context& context, uint32_t group, uint64_t index) {
 }
 
 Exit RebuildFrom(Context& context, const ReconcileOptions& options, const Voters& voters) {
-  const auto source = voters.find(options.from);
-  if (source == voters.end() || source->second.unreadable()) {
+  const auto source = voters.running.find(options.from);
+  if (source == voters.running.end() || source->second.unreadable()) {
     PrintError(absl::StrCat("node ", options.from, " has no readable voter of group ",
                             options.group, "; see `cluster status`"));
     return kRefused;
@@ -275,8 +298,12 @@ Exit RebuildFrom(Context& context, const ReconcileOptions& options, const Voters
     const Result<bool> rebuilt = AwaitRebuild(context, options.group, point->index());
     if (!rebuilt.ok()) return Report(context, rebuilt.failure());
     if (!*rebuilt) continue;
+    for (const uint32_t node : voters.down) {
+      PrintNote(
+          absl::StrCat("node ", node, " is down. If it differs, it is rebuilt on its return"));
+    }
     PrintLine(context.json ? "{\"reconciled\":true}"
-                           : absl::StrCat("the replicas of group ", options.group,
+                           : absl::StrCat("the running replicas of group ", options.group,
                                           " have the rows of node ", options.from));
     return kOk;
   }
@@ -301,7 +328,7 @@ void AddReconcile(CLI::App& cluster, Context& context, Exit& exit) {
   command
       ->add_option("--from", options->from,
                    "Keep this node's rows, and replace those of the replicas that differ")
-      ->check(CLI::PositiveNumber);
+      ->check(CLI::Range(uint32_t{1}, UINT32_MAX).description(""));
   command->add_option("--limit", options->limit, "Show at most this many rows (default: 20)");
   command->callback([&context, &exit, options] { exit = Reconcile(context, *options); });
 }
