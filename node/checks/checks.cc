@@ -27,6 +27,13 @@ bool IsNotable(const peer::Condition& condition) {
   return !condition.damage().empty() || condition.unchecked() || condition.wants_rows();
 }
 
+// The member was away while others were found to differ. Its digest may tell which is right.
+bool MissedDispute(const Soundness& soundness, raft::ReplicaId id) {
+  const peer::Verdict::Member* judged = FindMember(soundness.verdict(), id);
+  return judged != nullptr && !judged->has_digest() && !judged->old_program() &&
+         soundness.HasDoubts();
+}
+
 }  // namespace
 
 void Checks::Tick() {
@@ -105,7 +112,8 @@ Checks::Demand Checks::DemandOf(const Replica& replica) const {
     const peer::Condition said = soundness.ConditionOf(id).value_or(peer::Condition());
     const bool damaged = !said.damage().empty();
     const bool learns = !each.voter && each.match > 0 && !each.needs_snapshot;
-    const bool unproven = said.unchecked() || (learns && !soundness.Agrees(id));
+    const bool unproven =
+        said.unchecked() || (learns && !soundness.Agrees(id)) || MissedDispute(soundness, id);
     if (!each.active || said.disk_fails() || !(damaged || unproven)) continue;
     absl::StrAppend(&demand.reasons, id, damaged ? "!" : "@", said.installed_at(), " ");
     if (damaged) demand.need = peer::ReadDigest::REPAIR;

@@ -145,7 +145,11 @@ void DamageWatch::Describe(api::StatusResult& status) const {
   }
   if (!found.unreadable.empty()) {
     const Replica& first = *shard_->Find(found.unreadable.front());
-    status.add_warnings(absl::StrCat("cannot read some rows of ", InWords(found.unreadable), ": ",
+    const bool stalls = std::ranges::any_of(found.unreadable, [this](raft::GroupId group) {
+      return shard_->Find(group)->soundness().stalled();
+    });
+    status.add_warnings(absl::StrCat("cannot read some rows of ", InWords(found.unreadable),
+                                     stalls ? ", and so cannot apply its log: " : ": ",
                                      first.soundness().condition().damage(), ". ", kDiskAdvice));
   }
   if (!found.differing.empty()) {

@@ -16,6 +16,8 @@
 namespace fastpath::node {
 namespace {
 
+constexpr Micros kLoadAgain_us = 1'000'000;
+
 raft::Options RaftOptions(const Environment& env, const Replica::Start& start) {
   raft::Options options = env.options->raft;
   options.group = start.group;
@@ -351,10 +353,46 @@ void Replica::Replace(const raft::SnapshotMeta& meta, bool repairs, Footprint ro
                       std::function<void(storage::Done)> commit,
                       std::function<void(absl::Status)> done) {
   if (installing_) return done(absl::FailedPreconditionError("another state is being installed"));
-  const auto loaded = [this, meta, done](Machine machine) {
+  // It holds `commit`, so that an installer lives until it has answered.
+  const auto committed = [this, meta, commit, done](absl::Status status) {
+    if (absl::IsResourceExhausted(status)) {  // Nothing has changed: its sender tries again.
+      replacing_ = installing_ = false;
+      arriving_ = {};
+      group_.AbortInstall();
+      return done(status);
+    }
+    if (!status.ok()) {
+      hooks_.node_failed(status);
+      return done(status);
+    }
+    LoadInstalled(meta, done);
+  };
+  installing_ = true;  // Before the call, in which the install may already end.
+  Footprint before = std::exchange(arriving_, std::move(rows));
+  const auto ready = [this, commit, committed] {
+    replacing_ = true;
+    commit(lifetime_.Guard(committed));
+  };
+  if (group_.BeginInstall(meta, lifetime_.Guard(ready), repairs)) return;
+  installing_ = false;
+  arriving_ = std::move(before);
+  done(absl::FailedPreconditionError("the snapshot brings nothing new"));
+}
+
+// The disk that made a repair necessary may still fail for a while. Rows that it has read, but that
+// do not decode, stop the replica.
+void Replica::LoadInstalled(const raft::SnapshotMeta& meta,
+                            std::function<void(absl::Status)> done) {
+  const uint64_t failed_reads = env_.engine->usage().failed_reads;
+  const auto loaded = [this, meta, done, failed_reads](Machine machine) {
+    if (absl::IsDataLoss(machine.status()) && env_.engine->usage().failed_reads > failed_reads) {
+      soundness_.FoundDamage(machine.status());
+      env_.executor->At(env_.clock->Monotonic() + kLoadAgain_us,
+                        lifetime_.Guard([this, meta, done] { LoadInstalled(meta, done); }));
+      return;
+    }
     installing_ = false;
     if (!machine.ok()) {
-      if (soundness_.unreadable()) env_.faults->NoteRelapse();
       Failed(machine.status());
       return done(machine.status());
     }
@@ -370,32 +408,9 @@ void Replica::Replace(const raft::SnapshotMeta& meta, bool repairs, Footprint ro
     hooks_.changed();
     done(absl::OkStatus());
   };
-  // It holds `commit`, so that an installer lives until it has answered.
-  const auto committed = [this, commit, loaded, done](absl::Status status) {
-    if (absl::IsResourceExhausted(status)) {  // Nothing has changed: its sender tries again.
-      replacing_ = installing_ = false;
-      arriving_ = {};
-      group_.AbortInstall();
-      return done(status);
-    }
-    if (!status.ok()) {
-      hooks_.node_failed(status);
-      return done(status);
-    }
-    auto slot = std::make_shared<Slot>();
-    BindSlot(slot);
-    LoadMachine(group_id_, env_.engine, std::move(slot), lifetime_.Guard(loaded));
-  };
-  installing_ = true;  // Before the call, in which the install may already end.
-  Footprint before = std::exchange(arriving_, std::move(rows));
-  const auto ready = [this, commit, committed] {
-    replacing_ = true;
-    commit(lifetime_.Guard(committed));
-  };
-  if (group_.BeginInstall(meta, lifetime_.Guard(ready), repairs)) return;
-  installing_ = false;
-  arriving_ = std::move(before);
-  done(absl::FailedPreconditionError("the snapshot brings nothing new"));
+  auto slot = std::make_shared<Slot>();
+  BindSlot(slot);
+  LoadMachine(group_id_, env_.engine, std::move(slot), lifetime_.Guard(loaded));
 }
 
 // ---------------------------------------------------------------------- views

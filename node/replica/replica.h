@@ -352,6 +352,7 @@ class Replica final : public raft::StateMachine {
   // Takes a new state, once `commit` has made its rows durable.
   void Replace(const raft::SnapshotMeta& meta, bool repairs, Footprint rows,
                std::function<void(storage::Done)> commit, std::function<void(absl::Status)> done);
+  void LoadInstalled(const raft::SnapshotMeta& meta, std::function<void(absl::Status)> done);
 
   // --- replica_damage.cc
   bool MaySkip(const raft::Entry& entry) const;
@@ -404,6 +405,8 @@ class Replica final : public raft::StateMachine {
   std::unique_ptr<HeldWrite> Hold(const api::WriteRequest& request, const auth::SessionIds& ids,
                                   const command::Write& write, ReplyDone& done) const;
   void WriteInTurn(HeldWrite& held);
+  bool MustQueue(const command::Transact& step) const;
+  void AwaitTurn(command::Command command, partition::Stamp since, Micros until, ProposedDone done);
   void NoteEndOfLocks(const command::Transact& transact);
 
   // --- replica_write.cc

@@ -88,9 +88,8 @@ void Replica::MindRows() {
   const Micros now = env_.clock->Monotonic();
   soundness_.StoreIfChanged();
   digests_.Tick();
-  if (awaits_repair_until_ != 0 && !installing_ && (now >= awaits_repair_until_ || leader())) {
-    EndWaitForRepair();
-  }
+  const bool in_vain = now >= awaits_repair_until_ || leader() || !soundness_.wants_rows();
+  if (awaits_repair_until_ != 0 && !installing_ && in_vain) EndWaitForRepair();
   ApplyAgain(now);
   UpdateShunned();
   // The pause is for a transfer that has failed. The group may also have come back at once.

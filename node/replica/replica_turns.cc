@@ -47,6 +47,20 @@ std::vector<std::string> ItemsOf(const partition::StateMachine& machine,
   return items;
 }
 
+std::vector<std::string> ItemsOfStep(const Replica& replica, const command::Transact& step) {
+  std::vector<std::string> items;
+  if (!replica.serving()) return items;
+  for (const bool checks : {true, false}) {
+    AddItemsOf(replica.machine()->state().catalog, step, checks, items);
+  }
+  return items;
+}
+
+bool InMemory(storage::Engine& engine, const std::vector<std::string>& items) {
+  return std::ranges::all_of(
+      items, [&](const std::string& item) { return engine.Peek(item, [](std::string_view) {}); });
+}
+
 }  // namespace
 
 ItemQueue::Hooks Replica::QueueHooks() {
@@ -78,14 +92,15 @@ std::unique_ptr<Replica::HeldWrite> Replica::Hold(const api::WriteRequest& reque
       HeldWrite{request, ids, write.space(), revision, std::move(done)});
 }
 
+// A leader proposes only what it can apply itself, so a bad row never stalls all replicas.
 bool Replica::ReadsItemFirst(const api::WriteRequest& request, const auth::SessionIds& ids,
                              const command::Write& write, ReplyDone& done) {
   if (!partition::AsksForItem(*machine_->FindTable(request.table()), write)) return false;
   std::vector<std::string> items;
   AddItemOf(machine_->state().catalog, write, items);
-  if (items.empty()) return false;
+  if (InMemory(*env_.engine, items)) return false;
   auto read = [this, held = Hold(request, ids, write, done)](const auto& row) {
-    row.ok() ? WriteInTurn(*held) : ReadFailed(row.status(), held->done);
+    absl::IsDataLoss(row.status()) ? ReadFailed(row.status(), held->done) : WriteInTurn(*held);
   };
   env_.engine->Get(std::move(items[0]), lifetime_.Guard(std::move(read)));
   return true;
@@ -126,7 +141,7 @@ void Replica::WriteInTurn(HeldWrite& held) {
     refusal = {api::TABLE_NOT_FOUND, partition::TableNotFoundMessage(held.request.table())};
   }
   if (!refusal && machine_->FindTable(held.request.table())->revision() != held.revision) {
-    refusal = {api::NOT_READY, "the table has changed while the write waited for a transaction"};
+    refusal = {api::NOT_READY, "the table has changed while the write waited"};
   }
   if (refusal) return RefuseByState(*this, *refusal, std::move(held.done));
   BindWrite(held.ids, *command.mutable_write()->mutable_session());
@@ -134,14 +149,38 @@ void Replica::WriteInTurn(HeldWrite& held) {
 }
 
 bool Replica::NeedsTurn(const command::Transact& step) const {
+  return MustQueue(step) || !InMemory(*env_.engine, ItemsOfStep(*this, step));
+}
+
+bool Replica::MustQueue(const command::Transact& step) const {
   if (!serving() || !(step.has_begin() || step.has_prepare())) return false;
   return partition::TakesLocks(step) || !queue_.idle() || !machine_->state().locks.empty();
 }
 
+// A step reads its items first, as a write does.
 void Replica::ProposeInTurn(command::Command command, partition::Stamp since, Micros until,
                             ProposedDone done) {
+  std::vector<std::string> items = ItemsOfStep(*this, command.transact());
+  if (InMemory(*env_.engine, items))
+    return AwaitTurn(std::move(command), since, until, std::move(done));
+  auto read = [this, command = std::move(command), since, until, term = raft().term(),
+               splits = lineage().splits(), done = std::move(done)](const auto& rows) mutable {
+    FoundDamaged(rows.status());
+    if (absl::IsDataLoss(rows.status())) {
+      return std::move(done)({.code = api::NOT_READY, .message = WhyShunned()});
+    }
+    if (!serving() || raft().term() != term || lineage().splits() != splits) {
+      return std::move(done)({.code = api::NOT_READY, .message = "the leader has changed"});
+    }
+    AwaitTurn(std::move(command), since, until, std::move(done));
+  };
+  env_.engine->MultiGet(std::move(items), lifetime_.Guard(std::move(read)));
+}
+
+void Replica::AwaitTurn(command::Command command, partition::Stamp since, Micros until,
+                        ProposedDone done) {
   const command::Transact& transact = command.transact();
-  if (!NeedsTurn(transact)) return Propose(&command, std::move(done));
+  if (!MustQueue(transact)) return Propose(&command, std::move(done));
   const bool locks = partition::TakesLocks(transact);
   ItemQueue::Request request{.rank = {since, transact.id()},
                              .use = locks ? ItemQueue::Use::kLock : ItemQueue::Use::kWrite,

@@ -68,7 +68,7 @@ void Replica::Write(const api::WriteRequest& request, const auth::SessionIds& id
   }
   if (RefusedAsTooFarAhead(request.session(), done)) return;
   if (WaitsForItem(request, ids, scratch->write(), done)) return;
-  if (soundness_.unreadable() && ReadsItemFirst(request, ids, scratch->write(), done)) return;
+  if (ReadsItemFirst(request, ids, scratch->write(), done)) return;
   BindWrite(ids, *scratch->mutable_write()->mutable_session());
   ProposeWrite(scratch, std::move(done));
 }

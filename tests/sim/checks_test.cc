@@ -205,6 +205,23 @@ TEST_F(Checked, Case17_AnErrorThatDoesNotRepeatCostsNoSnapshot) {
   }
 }
 
+TEST_F(Checked, Case17_ReadsThatFailForAWhileOnTwoNodesNeedNoRestart) {
+  Begin(Calm(1));
+  const size_t sound = Leader();
+  const auto fail_reads = [&](bool fail) {
+    for (const size_t node : {(sound + 1) % 3, (sound + 2) % 3}) {
+      cluster().store(node).set_damage([fail](const std::string&) { return fail; });
+    }
+  };
+  fail_reads(true);
+  Must(Ask(Replacing(1)));
+  RunFor(8 * kSecond);
+  fail_reads(false);
+  EXPECT_TRUE(WaitFor([&] { return Warnings().empty(); }, 10 * kSecond)) << Warnings();
+  EXPECT_EQ(Repairs(), 2u);
+  ExpectEveryReadToFind("2");
+}
+
 TEST_F(Checked, Case17_OnALoneNodeOnlyCallsThatNeedTheBadBlockFail) {
   Begin(Roomy(1, 1, /*nodes=*/1));
   Rot(0);
@@ -238,6 +255,27 @@ TEST_F(Checked, Case17_IfNoReplicaIsWholeTheGroupServesItsOtherRows) {
   EXPECT_EQ(Repairs(), 0u);
   for (size_t node = 0; node < 3; ++node) EXPECT_TRUE(StatusOf(node).unreadable());
   LeaveUnchecked();
+}
+
+TEST_F(Checked, Case17_WritesThatMeetDamageOnAllReplicasDoNotStopTheGroup) {
+  ForEachSeed(FullSeedCount(4), [&](uint64_t seed) {
+    Begin(Calm(seed));
+    for (const char* item : {"bad0", "bad1", "bad2"}) Write(item, "1");
+    RunFor(2 * kSecond);
+    const bool same_row = seed % 2 == 0;
+    for (size_t node = 0; node < 3; ++node) Rot(node, absl::StrCat("bad", same_row ? 0 : node));
+    const size_t first = Leader() + 1;
+    for (size_t node = first; node < first + 3; ++node) {
+      const std::string item = absl::StrCat("bad", node % 3);
+      Ask(seed <= 2 ? Replacing(1, item) : TransactWrite({TransactMove(item, 1, 0, std::nullopt)}),
+          2 * kSecond);
+    }
+    RunFor(10 * kSecond);
+    Must(Ask(Replacing(1)));
+    ExpectEveryReadToFind("2");
+    EXPECT_THAT(Warnings(), HasSubstr(same_row ? "cannot read" : "cannot apply its log"));
+    LeaveUnchecked();
+  });
 }
 
 TEST_F(Checked, Case17_ADiskThatKeepsFailingIsNotRefilledAndLeadsNothing) {
@@ -315,6 +353,22 @@ TEST_F(Checked, TheMinorityVotesButNeitherLeadsNorServesNorIsReplaced) {
     Check(cluster().IdOf(Leader()));
     EXPECT_TRUE(WaitFor([&] { return Warnings().empty(); }, kMinute)) << Warnings();
   });
+}
+
+TEST_F(Checked, AReplicaThatReturnsDecidesADispute) {
+  Begin(Calm(1));
+  Lose(0);
+  cluster().Kill(2, Death::kProcess);
+  RunFor(5 * kSecond);
+  Check();
+  ASSERT_TRUE(WaitFor([&] { return StatusOf(1).doubt() == Status::DISPUTED; }, kMinute));
+  cluster().Start(2);
+  RunFor(10 * kSecond);
+  EXPECT_EQ(StatusOf(0).doubt(), Status::MINORITY);
+  EXPECT_EQ(StatusOf(1).doubt(), Status::NO_DOUBT);
+  ExpectEveryReadToFind("1");
+  Check(cluster().IdOf(1));
+  EXPECT_TRUE(WaitFor([&] { return Warnings().empty(); }, kMinute)) << Warnings();
 }
 
 TEST_F(Checked, AnOperatorCanChooseTheMinority) {
