@@ -5,6 +5,11 @@
 #include <vector>
 
 namespace fastpath::storage {
+namespace {
+
+constexpr int kRestPerRecord = 10;
+
+}  // namespace
 
 LogEndWriter::LogEndWriter(Executor* executor, Clock* clock, std::unique_ptr<DiskFile> file,
                            std::function<void(absl::Status)> failed)
@@ -46,7 +51,10 @@ void LogEndWriter::Advance(uint64_t offset) {
 
 Micros LogEndWriter::WriteAt() const {
   if (durable_.position == recorded_) return INT64_MAX;
-  return std::min(advanced_at_ + kIdle_us, behind_since_ + kBusy_us);
+  // On a slow disk, a record between two votes would make every election time out.
+  const Micros rest = kRestPerRecord * last_record_took_;
+  return std::min(advanced_at_ + std::clamp(rest, kIdle_us, kIdleSync_us),
+                  behind_since_ + std::clamp(kRestPerRecord * rest, kBusy_us, kBusySync_us));
 }
 
 Micros LogEndWriter::SyncAt() const {
@@ -76,11 +84,13 @@ void LogEndWriter::Record(bool sync, Done done) {
   recorded_ = durable_.position;
   if (sync) unsynced_since_.reset();
   ++recording_;
+  const Micros began = clock_ == nullptr ? 0 : clock_->Monotonic();
   file_->Write(0, {EncodeRecordedEnd(durable_)}, sync,
-               [this, alive = std::weak_ptr<bool>(alive_),
+               [this, alive = std::weak_ptr<bool>(alive_), began,
                 done = std::move(done)](absl::Status status) mutable {
                  if (alive.expired()) return;
                  --recording_;
+                 if (clock_ != nullptr) last_record_took_ = clock_->Monotonic() - began;
                  done(std::move(status));
                });
 }

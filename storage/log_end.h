@@ -53,6 +53,7 @@ class LogEndWriter {
   LogPosition recorded_;  // By the last write that was begun.
   Micros advanced_at_ = 0;
   Micros behind_since_ = 0;
+  Micros last_record_took_ = 0;
   std::optional<Micros> unsynced_since_;
   TimerId timer_ = 0;
   Micros timer_at_ = 0;

@@ -102,7 +102,7 @@ TEST_F(FullDisks, AreToldEarlyAndEndWithTheDeletionOfATable) {
   }
   DeleteHoard();
   ExpectRoom();
-  EXPECT_EQ(WarningsOf(0), "");
+  EXPECT_TRUE(WaitFor([&] { return WarningsOf(0).empty(); }, 60 * kSecond)) << WarningsOf(0);
 }
 
 TEST_F(FullDisks, EndWithTheDeletionOfItems) {

@@ -733,6 +733,11 @@ TEST_F(StorageFaults, Case18_ANodeStartedOnAFullDiskWaitsForSpace) {
     const size_t victim = seed % 3;
     cluster().Kill(victim, Death::kPower);
     for (int start = 0; start < 8; ++start) {
+      storage::SimDisk& disk = cluster().disk(victim);
+      for (const std::string& name : disk.names()) {  // The segment that was ready for this start.
+        if (disk.contents(name).find_first_not_of('\0') == std::string::npos)
+          disk.Replace(name, {});
+      }
       cluster().FillDisk(victim);
       cluster().Start(victim);
       for (int i = 0; i < 20; ++i) {  // The other program also takes what the node frees.
