@@ -162,8 +162,9 @@ class BadDiskTest : public ::testing::Test {
   absl::Status Open() {
     engine_.reset();
     auto engine = OpenRocksEngine(path(), options_, &executor_);
-    if (engine.ok()) engine_ = *std::move(engine);
-    return engine.status();
+    if (!engine.ok()) return engine.status();
+    engine_ = *std::move(engine);
+    return absl::OkStatus();
   }
   std::string path() const { return directory_.path() + "/db"; }
   std::vector<std::string> Tables() const {
