@@ -60,7 +60,8 @@ std::unique_ptr<rocksdb::FSRandomAccessFile> NewStandIn() { return std::make_uni
 
 bool CannotOpenTable(const rocksdb::Options& options, const std::string& file) {
   const auto fails = [&] { return rocksdb::SstFileReader(options).Open(file).IsCorruption(); };
-  return fails() && fails();  // A stand-in stays until the next start.
+  if (!fails()) return false;
+  return fails();  // It tries twice, since a stand-in stays until the next start.
 }
 
 }  // namespace fastpath::storage
