@@ -68,7 +68,7 @@ TEST(Reconcile, Case20_ShowsTheDifferingRowsAndRebuildsTheMajorityFromTheNamedNo
   const CommandResult shown = cluster.Fastpath({"cluster", "reconcile", "1"});
   EXPECT_EQ(shown.code, 1);
   EXPECT_THAT(shown.output, HasSubstr("item of table things"));
-  EXPECT_THAT(shown.output, ContainsRegex(R"(node 1: written .*"id":"precious")"));
+  EXPECT_THAT(shown.output, ContainsRegex(R"(node 1: written .*"S":"precious")"));
   EXPECT_THAT(shown.output, HasSubstr("node 2: absent"));
   EXPECT_THAT(shown.output,
               ContainsRegex("1 of [0-9]+ rows differ; node 2 lacks 1; node 3 lacks 1"));
@@ -89,7 +89,7 @@ TEST(Reconcile, Case20_ShowsTheDifferingRowsAndRebuildsTheMajorityFromTheNamedNo
   cluster.Kill(0);
   EXPECT_THAT(
       cluster.Fastpath({"--timeout", "60", "item", "get", "things", "--key", "precious"}).output,
-      HasSubstr(R"("n":7)"));
+      HasSubstr(R"("n": 7)"));
   const CommandResult partial = cluster.Fastpath({"cluster", "reconcile", "1"});
   EXPECT_NE(partial.code, 0);
   EXPECT_THAT(partial.output, HasSubstr("the replica on node 1 is down or unreadable"));
