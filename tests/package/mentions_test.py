@@ -36,7 +36,8 @@ FOREIGN = {"--force-new-cluster", "LeadingKeys", "NullMetricsFactory", "PodTopol
            "PutObject", "KMSMasterKeyArn", "kms_key_arn", "ReplicationLatency", "global_table_witness",
            "BatchSize", "BisectBatchOnFunctionError", "FilterCriteria", "MaximumBatchingWindowInSeconds",
            "MaximumRecordAgeInSeconds", "MaximumRetryAttempts", "ReportBatchItemFailures", "SCHED_BATCH", "schemaFilter",
-           "CRYPTO_set_mem_functions", "--with-path", "ParallelizationFactor", "MANUAL.md", "share/doc/fastpath", "backup.args"}
+           "CRYPTO_set_mem_functions", "--with-path", "ParallelizationFactor", "MANUAL.md", "share/doc/fastpath", "backup.args",
+           "log/END"}
 # cluster/manual/operate/UPGRADING.md names these of the last release.
 FOREIGN |= {"SetHazardHandler", "primitives/hazards.h", "fastpath_repeated_ids_undecided", "fastpath cluster enable-splits",
             "EnableSplits", "old_index_layout", "--old-index-layout", "indexes_left"}

@@ -16,6 +16,7 @@ function(release_suite name)
 endfunction()
 
 release_suite(data $<TARGET_FILE:release_shifted_clock> others)
+set_tests_properties(release_data PROPERTIES TIMEOUT 3000 COST 3000) # The longest suite of all.
 release_suite(data_sample $<TARGET_FILE:release_shifted_clock> sample)
 set_tests_properties(release_data_sample PROPERTIES COST 2000) # It is the longest of the short run, so it begins first.
 release_suite(sites $<TARGET_FILE:release_shifted_clock>)

@@ -74,7 +74,7 @@ TEST_F(GatewayTest, WhatLiesDeepIsShownOnce) {
       Ask("BatchGetItem", R"({"RequestItems":{"x":{"Keys":[{"id":)" + deep + "}]}}}");
   EXPECT_EQ(response.status, 400);
   EXPECT_NE(response.body.find("Map keys must satisfy constraint"), std::string::npos);
-  EXPECT_GT(response.body.size(), kMegabyte);
+  EXPECT_LT(response.body.size(), kMegabyte) << "the message is shortened";
   EXPECT_LT((ever - before) / kMegabyte, 100u);
 }
 

@@ -126,11 +126,14 @@ class MachineChange : public Fault {
 
  private:
   // An empty node may be told to leave while a copy to it ends, or its heir may die. The cluster
-  // must then say why the removal waits. After a minute of that, the operator takes it back.
+  // must then say why the removal waits. After a minute of that, the operator takes it back. The
+  // leaving node may also be the only heir of a dead one, which holds an upgrade back.
   bool MustStay(uint32_t node, const api::ClusterResult& placement) {
     const std::string& why = placement.waits_for();
-    return Now() > mending_since_ + kMinute && why.starts_with("no node can take over") &&
-           why.ends_with(absl::StrCat(" from node ", node));
+    if (Now() <= mending_since_ + kMinute) return false;
+    return why.starts_with("all nodes must run the same version") ||
+           (why.starts_with("no node can take over") &&
+            why.ends_with(absl::StrCat(" from node ", node)));
   }
 
   std::string Tidy(std::set<uint32_t> running) {
