@@ -4,11 +4,13 @@
 #include <cmath>
 #include <iterator>
 #include <memory>
+#include <numeric>
 #include <optional>
 #include <utility>
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
+#include "absl/functional/function_ref.h"
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/join/source.h"
 #include "client/hybrid/join/whole_rows.h"
@@ -95,6 +97,28 @@ absl::StatusOr<RowPiece> ReadPiece(const Postgres& postgres, TablePages& pages,
     }
   }
   return piece;
+}
+
+// Begins all reads at once. Large items can take longer than one deadline together, so the failed
+// reads are repeated for as long as others succeed.
+absl::Status ReadEach(size_t count,
+                      absl::FunctionRef<PendingIfKept<client::GetAnswer>(size_t)> begin) {
+  std::vector<size_t> left(count);
+  std::iota(left.begin(), left.end(), 0);
+  while (true) {
+    std::vector<PendingIfKept<client::GetAnswer>> reads;
+    std::ranges::transform(left, std::back_inserter(reads), begin);
+    std::vector<size_t> failed;
+    absl::Status status;
+    for (size_t i = 0; i < reads.size(); ++i) {
+      const auto answer = reads[i].get();
+      if (!answer) continue;
+      status.Update(ToStatus(answer->failure(), "read items"));
+      failed.push_back(left[i]);
+    }
+    if (failed.empty() || failed.size() == left.size()) return status;
+    left = std::move(failed);
+  }
 }
 
 }  // namespace
@@ -398,8 +422,7 @@ absl::Status Verifier::ComparePiece(Work& work, std::vector<FoundRow> rows) {
   };
   Pass& pass = work.pass;
   std::vector<Seen> seen(rows.size());
-  std::vector<PendingIfKept<client::GetAnswer>> reads;
-  for (size_t i = 0; i < rows.size(); ++i) {
+  absl::Status status = ReadEach(rows.size(), [&](size_t i) {
     const auto compare = [&, i](const client::GetAnswer& got) {
       seen[i].differences = Compare(work.mapping.mapping(), work.mapping.owned(), &rows[i].item,
                                     got.item ? &*got.item : nullptr, NowS());
@@ -407,12 +430,8 @@ absl::Status Verifier::ComparePiece(Work& work, std::vector<FoundRow> rows) {
       seen[i] = {{}, MemoryOfItem(rows[i].item.values) + (got.item ? MemoryOfItem(*got.item) : 0)};
       return false;
     };
-    reads.push_back(Launch(client_.Get(rows[i].item.key, client::GetOptions().NoFresh()), compare));
-  }
-  absl::Status status;
-  for (auto& read : reads) {
-    if (const auto failed = read.get()) status.Update(ToStatus(failed->failure(), "read items"));
-  }
+    return Launch(client_.Get(rows[i].item.key, client::GetOptions().NoFresh()), compare);
+  });
   std::vector<Finding> findings;
   for (size_t i = 0; i < rows.size() && status.ok(); ++i) {
     if (!seen[i].differences.empty())
