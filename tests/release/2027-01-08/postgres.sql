@@ -313,32 +313,32 @@ CREATE TABLE fastpath_rows."$named" (
     at timestamp with time zone NOT NULL
 );
 COPY fastpath_pair.ended (id, target, key, version, drafts, ended_at) FROM stdin;
-1	held:letters	{"id":{"N":"2"}}	1799465406108919	{"=body":{"S":"secret"},"removed":{"L":[{"S":"title"}]}}	2027-01-09 03:30:09.235251+00
-2	held:letters	{"id":{"N":"1"}}	1799465406470487	{"=body":{"S":"priv\\u00e9"},"=title":{"S":"Holiday"},"removed":{"L":[]}}	2027-01-09 03:30:09.235251+00
+1	held:letters	{"id":{"N":"1"}}	1799500706358935	{"=body":{"S":"priv\\u00e9"},"=title":{"S":"Holiday"},"removed":{"L":[]}}	2027-01-09 13:18:27.97474+00
+2	held:letters	{"id":{"N":"2"}}	1799500706231955	{"=body":{"S":"secret"},"removed":{"L":[{"S":"title"}]}}	2027-01-09 13:18:27.97474+00
 \.
 COPY fastpath_pair.versions (target, key, version) FROM stdin;
 fastpath:origin:letters:letters	{}	0
-fastpath:history:proposals	{49152,65535,reign}	-1147666938271752962
-proposals	{1}	1799465404751472
+fastpath:history:proposals	{49152,65535,reign}	-6658089257487713317
 proposals	{9}	0
-fastpath:history:letters	{32768,49151,reign}	-1147666938279376422
-fastpath:history:letters	{49152,65535,reign}	-1147666938271752962
-fastpath:history:proposals	{49152,65535,stamp}	1799465408409563
-fastpath:history:letters	{32768,49151,stamp}	1799465409197286
-fastpath:history:letters	{49152,65535,stamp}	1799465409199841
-letters	{2}	1799465406108919
-letters	{1}	1799465406470487
+proposals	{1}	1799500705667031
+fastpath:history:letters	{32768,49151,reign}	-6658089257497015710
+fastpath:history:letters	{49152,65535,reign}	-6658089257487713317
+fastpath:history:proposals	{49152,65535,stamp}	1799500707262953
+fastpath:history:letters	{32768,49151,stamp}	1799500707766823
+fastpath:history:letters	{49152,65535,stamp}	1799500707801684
+letters	{1}	1799500706358935
+letters	{2}	1799500706231955
 \.
 COPY fastpath_rows."$choices" (name, choice, secrets) FROM stdin;
 \.
 COPY fastpath_rows."$copies" (name, relation, state, error, journal, positions, cleared_to, scan_after, items_copied, rows_oid) FROM stdin;
 \.
 COPY fastpath_rows."$moment" (format, cluster, current_at, error) FROM stdin;
-1	bccb4a6187f9d8a99d678a2c9ab14dca	2027-01-09 03:30:09.828791+00	\N
+1	212ee780404bda5b9cb5628fcb826b5b	2027-01-09 13:18:28.172433+00	\N
 \.
 COPY fastpath_rows."$named" (digest, names, at) FROM stdin;
-	{}	2027-01-09 03:29:49.984773+00
-e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855	{}	2027-01-09 03:30:07.899124+00
+	{}	2027-01-09 13:18:14.495615+00
+e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855	{}	2027-01-09 13:18:27.269899+00
 \.
 COPY public.accounts (id, name, tier, balance, opened, remark) FROM stdin;
 1	Ann	gold	12.5	2026-01-02 03:04:05+00	left out
