@@ -23,7 +23,7 @@ struct LogFiles {
   std::vector<LogFile> files;
   // Of files, in order: the header at offset 0. Its batch may be damaged.
   std::vector<std::optional<BatchHeader>> heads;
-  std::vector<SegmentScan> scans;  // Of files, in order; empty until a file is scanned.
+  std::vector<SegmentScan> scans;  // One for each file, in order; empty until a file is scanned.
   std::optional<RecordedEnd> recorded_end;
   uint64_t next_number = 1;                   // Of the next new file.
   std::function<void(uint64_t bytes)> tally;  // If set, it is told the size of each piece read.

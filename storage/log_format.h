@@ -191,7 +191,7 @@ class BatchBuilder {
   uint32_t body_crc_ = 0;
 };
 
-std::string StateBody(raft::GroupId group, const raft::HardState& state);  // Of kind kState.
+std::string StateBody(raft::GroupId group, const raft::HardState& state);  // A kState record.
 // The body of a record of kind kEntry as one of kind kKept.
 std::string AsKept(std::string_view entry_body);
 

@@ -21,7 +21,7 @@ struct SegmentScan {
   // The valid batches from offset 0 on, all of one generation, without a gap.
   std::vector<BatchHeader> batches;
   bool torn = false;   // A batch was begun after them, and is not whole.
-  uint64_t bytes = 0;  // Of the file.
+  uint64_t bytes = 0;  // The size of the file.
   uint64_t end() const { return batches.empty() ? 0 : batches.back().end(); }
 };
 

@@ -72,7 +72,7 @@ struct Metrics {
   uint64_t snapshot_bytes_in = 0;
   uint64_t snapshot_bytes_out = 0;
   uint64_t engine_flushes = 0;
-  uint64_t checks = 0;  // Of groups led here.
+  uint64_t checks = 0;  // Counts those of the groups led here.
   uint64_t replicas_repaired = 0;
 
   // Counted by meta's leader.
