@@ -2,6 +2,9 @@
 """A cluster of the old index layout migrates by itself, and refuses to start with a hold.
 
 usage: layout_test.py BIN SHIFTED_CLOCK [TEST...]
+
+`Recorded` starts folders whose migration has not begun. `Interrupted` starts those of migrations.tar.xz, in which release 0.5 ran its
+command `cluster enable-splits`. No later program can write them.
 """
 
 import json
@@ -16,6 +19,7 @@ from node import TIMEOUT_S, eventually, folder  # noqa: E402
 from old_layout_cluster import await_migration  # noqa: E402
 from recorded import HERE, clock_at, unpack  # noqa: E402
 from three_nodes import Member, start_together  # noqa: E402
+from unsigned import call, try_call  # noqa: E402
 
 TODAY, SHIFTED_CLOCK = pathlib.Path(sys.argv.pop(1)), sys.argv.pop(1)
 RECORDED = HERE / "2027-01-04"
@@ -118,6 +122,61 @@ class Recorded(LayoutTest):
         node.start(wait=False)
         self.assertNotEqual(node.process.wait(TIMEOUT_S), 0)
         self.assertIn("enable-splits", node.log())
+
+
+class Interrupted(LayoutTest):
+    """Each folder has 90 items in the table `orders`, and its index `by_kind`."""
+
+    def setUp(self):
+        super().setUp()
+        unpack(RECORDED / "migrations.tar.xz", self.below)
+        self.expected = json.loads((RECORDED / "migrations.json").read_text(encoding="utf-8"))
+        self.clock = clock_at(self.expected["ended_s"], SHIFTED_CLOCK)
+
+    def assert_migrates(self, node):
+        node.start()
+        await_migration(node)
+        self.assertEqual(len(self.rows_of_whole_index(node, "orders", "by_kind")), 90)
+
+    def test_the_release_was_killed_at_each_step_of_its_command(self):
+        for step in ("begin", "switch_to", "finish"):
+            with self.subTest(step=step):
+                node = self.member(f"migrations/{step}")
+                self.assert_migrates(node)
+                node.kill()
+
+    def test_a_switch_that_waited_for_a_scan_refuses_the_rest_of_that_scan(self):
+        node = self.member("migrations/waiting")
+        self.assert_refuses_hold(node, 28)
+        self.assert_migrates(node)
+        scan = {"TableName": "orders", "IndexName": "by_kind", "Limit": 7}
+        select = {"Statement": 'SELECT * FROM "orders"."by_kind"', "Limit": 7}
+        for operation, parameters, returned, passed, refusal in (
+                ("Scan", scan, "LastEvaluatedKey", "ExclusiveStartKey", "Start the scan again"),
+                ("ExecuteStatement", select, "NextToken", "NextToken", "Invalid NextToken")):
+            self.assertIn(refusal, str(try_call(node.ports["gateway"], operation, **parameters, **{passed: self.expected[returned]})))
+            pages = [call(node.ports["gateway"], operation, **parameters)]
+            while returned in pages[-1]:
+                pages.append(call(node.ports["gateway"], operation, **parameters, **{passed: pages[-1][returned]}))
+            self.assertEqual(sorted(int(item["id"]["N"]) for page in pages for item in page["Items"]), list(range(90)))
+
+    def test_a_hold_is_kept_after_the_released_command_also_after_a_kill(self):
+        node = self.member("migrations/done")
+        (node.data / "HOLD_VERSION").write_text("28\n", encoding="utf-8")
+        self.assert_migrates(node)
+        self.assertEqual({replica["command_version"] for replica in node.replicas()}, {28})
+
+    def test_a_recovery_from_copies_of_different_steps(self):
+        """Each group had one replica, on one of two nodes. So copies from different times put some groups behind."""
+        steps = (("off", "filled"), ("on", "filled"), ("off", "off"), ("filled", "off"), ("filled", "on"))
+        for meta, other in effort.amount(steps[:2], steps):
+            with self.subTest(meta=meta, other=other):
+                node = self.member(f"{meta}_{other}")
+                copies = (self.below / f"migrations/{name}" for name in (f"meta_{meta}", f"other_{other}"))
+                node.launch("recover", "--data", node.data, "--from", *copies, **self.clock)
+                self.assertEqual(node.process.wait(), 0, node.log())
+                self.assert_migrates(node)
+                node.kill()
 
 
 if __name__ == "__main__":
