@@ -34,7 +34,7 @@ class BadDisk : public rocksdb::FileSystemWrapper {
   struct Access {
     Call call;
     const std::string& file;
-    uint64_t offset = 0;  // Of a read, like `bytes`.
+    uint64_t offset = 0;  // Only a read sets this and `bytes`.
     size_t bytes = 0;
   };
   // Returns 0, an errno, or kWrongBit. A sync that fails has still written the data.
