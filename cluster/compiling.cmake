@@ -57,19 +57,36 @@ function(fastpath_units)
     endforeach()
     fastpath_assign_units(hot ${FASTPATH_UNIT_SOURCES} ${hot})
     fastpath_assign_units(cold 1000 ${cold})
-    set_source_files_properties(${CMAKE_CURRENT_BINARY_DIR}/CMakeFiles/${target}.dir/Unity/unity_cold0_cxx.cxx
-                                PROPERTIES COMPILE_OPTIONS "${FASTPATH_COLD_OPTIONS}")
+    if(cold AND TARGET fastpath_cold_headers)
+      fastpath_compile_cold_unit(${target})
+    endif()
     set_target_properties(${target} PROPERTIES UNITY_BUILD ${FASTPATH_UNITS} UNITY_BUILD_MODE GROUP)
   endforeach()
 endfunction()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_BUILD_TYPE STREQUAL "Release" AND NOT FASTPATH_OPTIMIZE STREQUAL "0")
   set(FASTPATH_COLD_OPTIONS -Og -Wno-maybe-uninitialized) # At this level the warning is mostly wrong.
-  if(CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 13 AND CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64"
-     AND FASTPATH_OPTIMIZE GREATER_EQUAL 2)
-    # -O2 implies these, and a newer GCC refuses the precompiled header unless they agree.
-    list(APPEND FASTPATH_COLD_OPTIONS -munroll-only-small-loops -mvzeroupper)
-  endif()
 endif()
+
+# fastpath_precompile_cold(): precompiles the model's headers again, with the options of cold units. A cold unit cannot use
+# the optimised header: `#pragma GCC pop_options`, as in fmt and simdjson, brings back the level of the precompiled header.
+function(fastpath_precompile_cold)
+  if(FASTPATH_COLD_OPTIONS AND FASTPATH_UNITS)
+    file(CONFIGURE OUTPUT cold_headers.cc CONTENT "")
+    add_library(fastpath_cold_headers OBJECT ${CMAKE_CURRENT_BINARY_DIR}/cold_headers.cc)
+    target_link_libraries(fastpath_cold_headers PRIVATE fastpath_model)
+    target_compile_options(fastpath_cold_headers PRIVATE ${FASTPATH_COLD_OPTIONS})
+    fastpath_precompile(fastpath_cold_headers)
+  endif()
+endfunction()
+
+# fastpath_compile_cold_unit(TARGET): CMake gives a target only one precompiled header, so the cold unit names its own.
+function(fastpath_compile_cold_unit target)
+  get_target_property(folder fastpath_cold_headers BINARY_DIR)
+  set(header ${folder}/CMakeFiles/fastpath_cold_headers.dir/cmake_pch.hxx)
+  set_source_files_properties(${CMAKE_CURRENT_BINARY_DIR}/CMakeFiles/${target}.dir/Unity/unity_cold0_cxx.cxx PROPERTIES
+    SKIP_PRECOMPILE_HEADERS ON OBJECT_DEPENDS ${header}.gch COMPILE_OPTIONS "${FASTPATH_COLD_OPTIONS};-Winvalid-pch;-include;${header}")
+  add_dependencies(${target} fastpath_cold_headers)
+endfunction()
 
 # fastpath_hot_first(PROGRAM libraries...): the linker keeps its first copy of an inline function or a template. So the
 # optimised objects of these libraries come before all cold ones.

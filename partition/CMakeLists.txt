@@ -17,6 +17,7 @@ fastpath_precompile(fastpath_model)
 if(FASTPATH_CLIENT_ONLY)
   return()
 endif()
+fastpath_precompile_cold()
 
 # The texts of --version and of a node's status. A new commit recompiles only this source.
 set(build_version ${CMAKE_CURRENT_BINARY_DIR}/build_version.cc)
