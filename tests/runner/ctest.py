@@ -9,12 +9,12 @@ from collections.abc import Iterator
 from pathlib import Path
 
 OUTPUT = re.compile(r"(\d+): ")
-ENDED = re.compile(r" *\d+/\d+ Test +#(\d+): (\S+) \.* *\**(\w+)")
+ENDED = re.compile(r" *\d+/\d+ Test +#(\d+): (\S+) \.* *\**(\w+)(?:.*?([\d.]+) sec$)?")
 PASSED, SKIPPED = "Passed", "Skipped"
 
 
-def endings(folder: Path, jobs: str) -> Iterator[tuple[str, str, str]]:
-    """Yields a suite's name, ctest's word for its end, and its output. The output of a failure is also printed."""
+def endings(folder: Path, jobs: str) -> Iterator[tuple[str, str, float, str]]:
+    """Yields a suite's name, ctest's word for its end, its seconds, and its output. The output of a failure is also printed."""
     outputs: dict[str, list[str]] = collections.defaultdict(list)
     in_summary = False
     with subprocess.Popen(["ctest", f"-j{jobs}", "--verbose", "--no-label-summary"], cwd=folder, stdout=subprocess.PIPE,
@@ -26,7 +26,7 @@ def endings(folder: Path, jobs: str) -> Iterator[tuple[str, str, str]]:
                 elif ended := ENDED.match(line):
                     output = re.split(r"Test timeout computed to be: .*\n", "".join(outputs.pop(ended[1], [])), maxsplit=1)[-1]
                     print(line if ended[3] in (PASSED, SKIPPED) else line + output, end="", flush=True)
-                    yield ended[2], ended[3], output
+                    yield ended[2], ended[3], float(ended[4] or 0), output
                 else:
                     in_summary = (in_summary or "% tests passed" in line) and not line.startswith("Errors while")
                     if in_summary or re.match(r" +Start +\d+:|CMake Error|Unable to find", line):

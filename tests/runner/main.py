@@ -20,6 +20,7 @@ import summary  # noqa: E402
 from results import FAILED, PASSED, Results  # noqa: E402
 from stage import staged  # noqa: E402
 from suites import REST, SHORT, SHORT_LIST, WHOLE, ShortList, Suite, listed  # noqa: E402
+from timing import Timing  # noqa: E402
 
 TESTS = Path(__file__).resolve().parents[1]
 EXPECTED_SKIPS = TESTS / "expected_skips.txt"
@@ -80,15 +81,21 @@ def run(options: argparse.Namespace, chosen: list[Suite], short: ShortList, resu
         suite.command[:0] = [str(TESTS / "sanitizers/watch"), str(options.build / "reports" / suite.name)]
         if "TIMEOUT" in suite.properties:
             suite.properties["TIMEOUT"] *= 5
+    timing = Timing(results.folder)
+    for suite in chosen:
+        timing.watch(suite)
     with staged(options.build, chosen) as folder:
-        for name, end, output in ctest.endings(folder, options.jobs):
+        for name, end, elapsed_s, output in ctest.endings(folder, options.jobs):
             suite = suites[name]
+            timing.add(name, elapsed_s)
             if skipped.add(name, output, end == ctest.SKIPPED, allowed_skips(suite)) and end in (ctest.PASSED, ctest.SKIPPED):
                 passed.add(name)
                 if "tells" in suite.properties.get("LABELS", []):
                     print(*output.splitlines()[-1:], f"The whole list is in {results.log(suite)}", sep="\n")
             suite.replay = summary.replay_of(output)
             results.save(suite, PASSED if name in passed else FAILED, output)
+    if options.tests != SHORT:
+        timing.say_longest()
     skips.say(skipped)
     if options.tests == SHORT and set(suites) == set(short.tests):
         summary.say_features(short, passed, len(listed(options.build, [])) - len(suites))

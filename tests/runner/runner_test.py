@@ -2,6 +2,7 @@
 
 import os
 import pathlib
+import re
 import subprocess
 import sys
 import tempfile
@@ -13,6 +14,7 @@ class A(unittest.TestCase):
     def note(self): print(self._testMethodName, file=open("ran", "a"))
     test_one = test_two = test_three = note
 unittest.main(warnings="ignore")"""
+MAY_KILL_CTEST = "if rm deadly; then kill -9 $(cut -d' ' -f4 /proc/$PPID/stat); fi"  # A suite's parent is the script `timed`.
 
 
 class Runner(unittest.TestCase):
@@ -88,9 +90,26 @@ class Runner(unittest.TestCase):
             self.shell(name)
         self.assertEqual([self.runs(f"--part={number}/3") for number in (1, 2, 3)], [["a", "d"], ["b", "e"], ["c"]])
 
+    def test_a_large_run_names_its_longest_suites_and_their_cpu_time(self):
+        for number in range(20):
+            self.shell(f"idle{number}")
+        self.shell("waits", "sleep 2")
+        self.shell("computes", '"$0" -c "while __import__(\'time\').process_time() < 1: pass"; exit 1', sys.executable)
+        self.runs("--jobs=2", code=1)
+        self.assertRegex(self.said, r"suite\n(.* computes\n)? +[1-9]\d* +0  waits\n")
+        self.assertEqual(len(re.findall(r"^ +\d+ +\d+  \w+$", self.said, re.M)), 20)
+        table = (self.build / "results/times.txt").read_text().splitlines()
+        self.assertEqual((len(table), table[1].split()[1:]), (23, ["1", "computes"]))
+
+    def test_a_suite_fails_if_its_program_is_missing_or_killed(self):
+        self.add("missing", self.build / "none")
+        self.shell("killed", "kill -9 $$")
+        self.runs(code=1)
+        self.assertIn("FAILED: killed, missing\n", self.said)
+
     def test_a_killed_run_resumes_and_takes_no_result_from_the_run_before(self):
         self.shell("a")
-        self.shell("b", "if rm deadly; then kill -9 $PPID; fi")
+        self.shell("b", MAY_KILL_CTEST)
         self.shell("c")
         self.runs()
         (self.build / "deadly").touch()
@@ -101,7 +120,7 @@ class Runner(unittest.TestCase):
 
     def test_neither_a_failed_build_nor_an_interruption_leaves_a_false_pass(self):
         self.shell("a", "if rm skip; then echo skipped:; fi")
-        self.shell("b", "if rm deadly; then kill -9 $PPID; fi")
+        self.shell("b", MAY_KILL_CTEST)
         self.runs()
         self.runs(step="needs")
         (self.build / "skip").touch()
