@@ -88,6 +88,7 @@ function(fastpath_needs)
                             APPEND PROPERTY LABELS ${ARG_PROGRAMS} ${ARG_TARGETS} ${ARG_PACKAGES})")
 endfunction()
 set(FASTPATH_WITH_PAIR PROGRAMS fastpath-pair PACKAGES postgres)
+set(FASTPATH_ONLY_LONG ${CMAKE_CURRENT_SOURCE_DIR}/support/only_long) # It begins the command of a suite for long runs.
 set(CMAKE_LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}) # For the libraries that tests preload.
 
 # In a cross build, shell commands start a built program after these words.

@@ -45,9 +45,7 @@ endforeach()
 
 # A long run repeats these with the two groups and the scaled limits of a user's new cluster.
 foreach(suite kill pages transact_client transactions indexes subscription)
-  add_test(NAME fault_default_layout_${suite} COMMAND sh -c
-           "[ -n \"$FASTPATH_LONG\" ] || { echo 'skipped: only with --long'; exit 77; }; exec \"$0\""
-           ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/fault_${suite})
+  add_test(NAME fault_default_layout_${suite} COMMAND ${FASTPATH_ONLY_LONG} ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/fault_${suite})
   fastpath_cluster_suite(fault_default_layout_${suite})
   fastpath_needs(fault_default_layout_${suite} ${FASTPATH_TEST_NEEDS})
   set_tests_properties(fault_default_layout_${suite} PROPERTIES TIMEOUT 900 LABELS "slow;rocksdb" SKIP_RETURN_CODE 77

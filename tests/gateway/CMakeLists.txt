@@ -6,6 +6,13 @@ function(gateway_suite name)
                        ENVIRONMENT "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>")
 endfunction()
 
+# long_gateway_suite(NAME SECONDS arguments...): other runs skip it before it loads an SDK.
+function(long_gateway_suite name seconds)
+  add_test(NAME ${name} COMMAND ${FASTPATH_ONLY_LONG} ${FASTPATH_DEBIAN_PYTHON} -B ${ARGN})
+  set_tests_properties(${name} PROPERTIES TIMEOUT ${seconds} LABELS "slow;rocksdb" SKIP_RETURN_CODE 77
+                       ENVIRONMENT "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>")
+endfunction()
+
 # A long run repeats these suites through the driver for Python, and the first ones also with each call in a bundle.
 set(in_bundles items update pages batches indexes)
 set(through_driver ${in_bundles} tables frame partiql streams backups budgets abandoned faults)
@@ -15,8 +22,7 @@ gateway_suite(driver_python_api ${driver_api} test_get_item test_resource test_b
 # A long run repeats these suites, and the one in JavaScript, with the two groups of a new cluster instead of 16.
 set(in_default_layout ${in_bundles} tables partiql streams faults)
 function(default_layout_suite name)
-  gateway_suite(gateway_default_layout_${name} ${ARGN})
-  set_tests_properties(gateway_default_layout_${name} PROPERTIES TIMEOUT 900 SKIP_RETURN_CODE 77)
+  long_gateway_suite(gateway_default_layout_${name} 900 ${ARGN})
   set_property(TEST gateway_default_layout_${name} APPEND PROPERTY ENVIRONMENT FASTPATH_DEFAULT_LAYOUT=1)
 endfunction()
 
@@ -29,13 +35,11 @@ function(gateway_python name)
     default_layout_suite(${name} ${CMAKE_CURRENT_SOURCE_DIR}/python/harness.py ${ARGN})
   endif()
   if(name IN_LIST through_driver)
-    gateway_suite(driver_python_api_${name} ${driver_api} --long ${ARGN})
-    set_tests_properties(driver_python_api_${name} PROPERTIES TIMEOUT 900 SKIP_RETURN_CODE 77)
+    long_gateway_suite(driver_python_api_${name} 900 ${driver_api} ${ARGN})
   endif()
   if(name IN_LIST in_bundles)
-    gateway_suite(driver_python_bundled_${name} ${driver_api} --long --bundled ${ARGN})
-    gateway_suite(driver_python_hooked_${name} ${driver_api} --long --bundled --hooked ${ARGN})
-    set_tests_properties(driver_python_bundled_${name} driver_python_hooked_${name} PROPERTIES SKIP_RETURN_CODE 77)
+    long_gateway_suite(driver_python_bundled_${name} 300 ${driver_api} --bundled ${ARGN})
+    long_gateway_suite(driver_python_hooked_${name} 300 ${driver_api} --bundled --hooked ${ARGN})
   endif()
 endfunction()
 

@@ -32,7 +32,7 @@ from botocore.credentials import Credentials
 from botocore.exceptions import ClientError
 
 sys.path.insert(1, str(pathlib.Path(__file__).resolve().parents[2] / "support"))
-import effort  # noqa: E402
+import effort  # noqa: E402, F401
 import node as support  # noqa: E402
 
 ROOT = support.ROOT
@@ -82,12 +82,7 @@ _cluster = None
 
 def _layout():
     """A long run repeats suites with the groups of a user's new cluster."""
-    if not os.environ.get("FASTPATH_DEFAULT_LAYOUT"):
-        return MANY_GROUPS
-    if not effort.LONG:
-        print(f"skipped: {effort.ONLY_LONG}")
-        sys.exit(77)
-    return ()
+    return () if os.environ.get("FASTPATH_DEFAULT_LAYOUT") else MANY_GROUPS
 
 
 def cluster(nodes=NODES):

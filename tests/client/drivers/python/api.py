@@ -1,4 +1,4 @@
-"""api.py [--long] [--bundled] [--hooked] MODULE...: runs modules of the gateway's boto3 suites with accelerated clients.
+"""api.py [--bundled] [--hooked] MODULE...: runs modules of the gateway's boto3 suites with accelerated clients.
 
 A fallback would pass every test, so this also counts. Of the successful calls on items,
 the SDK may make only those of a few tests with hooks.
@@ -9,7 +9,7 @@ import collections
 import sys
 import types
 
-from support import HOOKED, ROOT, boto3, effort
+from support import HOOKED, ROOT, boto3
 from fastpath_driver import _bundles, _hooks, accelerate, status
 from fastpath_driver._hooks import OPERATIONS
 
@@ -55,11 +55,8 @@ class Session(boto3.session.Session):
 
 
 def main():
-    options = {word for word in sys.argv if word in ("--long", "--bundled", "--hooked")}
+    options = {word for word in sys.argv if word in ("--bundled", "--hooked")}
     sys.argv = [word for word in sys.argv if word not in options]
-    if "--long" in options and not effort.LONG:
-        print(f"skipped: {effort.ONLY_LONG}")
-        sys.exit(77)
     if "--bundled" in options:
         _bundles.FEWEST_CALLS = 1
     if not HOOKED:
