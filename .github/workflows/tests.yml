@@ -1,4 +1,4 @@
-# Runs the lint and all suites.
+# Runs the lint and the suites. Some slow suites take turns, but a release runs them all.
 name: tests
 on:
   push:
@@ -17,6 +17,6 @@ jobs:
     uses: ./.github/workflows/suites.yml
     with:
       name: tests
-      command: .ci/run
+      command: .ci/run ${{ github.ref_type == 'tag' && '--all' || '' }}
       runner: ${{ matrix.runner }}
       minutes: 90

@@ -5,3 +5,4 @@ add_test(NAME support_skips COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT
                                     $<TARGET_FILE:skips_sample>)
 fastpath_needs(support_skips PACKAGES javascript)
 add_test(NAME support_runner COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/runner_test.py)
+fastpath_needs(support_runner PACKAGES git)

@@ -17,6 +17,7 @@ sys.path.insert(1, str(Path(__file__).resolve().parents[1] / "support"))
 import ctest  # noqa: E402
 import skips  # noqa: E402
 import summary  # noqa: E402
+import turns  # noqa: E402
 from results import FAILED, PASSED, Results  # noqa: E402
 from stage import staged  # noqa: E402
 from suites import REST, SHORT, SHORT_LIST, WHOLE, ShortList, Suite, listed  # noqa: E402
@@ -33,6 +34,8 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--tests", choices=(WHOLE, SHORT, REST), default=WHOLE, help="those of the short run, or the others")
     parser.add_argument("--short-list", type=Path, default=SHORT_LIST)
     parser.add_argument("--part", default="1/1", help="K/N: every Nth suite, from the Kth on")
+    parser.add_argument("--turn", type=int, metavar="COMMITS", help="no suites of turns.txt whose turn it is not at this number")
+    parser.add_argument("--turn-list", type=Path, default=turns.TURN_LIST)
     parser.add_argument("--failed", action="store_true", help="only suites whose last run failed")
     parser.add_argument("--resume", action="store_true", help="no suites whose last run passed")
     parser.add_argument("--strict", action="store_true", help="allow only the skips of expected_skips.txt")
@@ -56,6 +59,11 @@ def choose(options: argparse.Namespace, short: ShortList, results: Results) -> l
         sys.exit(f"no suite of this run matches {' '.join(options.selection)}; tests/run --all --list prints all names")
     number, parts = map(int, options.part.split("/"))
     chosen = chosen[number - 1::parts]
+    if options.turn is not None:
+        waiting = turns.waiting(options.turn_list, options.turn, listed(options.build, []))
+        if options.step == "run":
+            turns.say(options.turn, [suite.name for suite in chosen if suite.name in waiting])
+        chosen = [suite for suite in chosen if suite.name not in waiting]
     for suite in chosen:
         suite.strict = options.strict
     if options.failed:

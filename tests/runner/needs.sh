@@ -9,6 +9,18 @@ edited_sources() {
   ((${#sources[@]} > 16)) || (IFS=';' && say "${sources[*]}")
 }
 
+# commit_number: prints the number that chooses the turn, which is the count of commits. A shallow clone always counts the same,
+# so there the commit's hash gives the number. Fails without git's history.
+commit_number() {
+  local shallow
+  [[ -e $root/.git ]] && shallow=$(git -C "$root" rev-parse --is-shallow-repository 2>/dev/null) || return
+  if [[ $shallow == true ]]; then
+    echo $((16#$(git -C "$root" rev-parse HEAD | cut -c1-7)))
+  else
+    git -C "$root" rev-list --count HEAD 2>/dev/null
+  fi
+}
+
 # configure_if_changed PRESET: Ninja notices changed files by itself, but neither other options nor new packages.
 configure_if_changed() {
   local folder=$root/.build/$1 installed=/var/lib/dpkg/status

@@ -90,6 +90,42 @@ class Runner(unittest.TestCase):
             self.shell(name)
         self.assertEqual([self.runs(f"--part={number}/3") for number in (1, 2, 3)], [["a", "d"], ["b", "e"], ["c"]])
 
+    def turns(self, text):
+        (self.build / "turns.txt").write_text(text)
+        return "--turn-list", self.build / "turns.txt"
+
+    def test_four_commits_in_a_row_run_each_listed_suite_once_and_the_others_every_time(self):
+        for name in "abcdez":
+            self.shell(name)
+        listed = self.turns("# z stays\ne\nd\n\nc\nb\na\n")
+        self.assertEqual(["".join(self.runs(*listed, f"--turn={commits}")) for commits in (7, 8, 9, 10)], ["bz", "aez", "dz", "cz"])
+        self.assertIn("turn 3 of 4. Left for other turns, and for --all: a, b, d, e.\n", self.said)
+        self.runs(*listed, "--turn=0", step="needs")
+        self.assertEqual(self.said, "a e z\n\n\n")
+        self.assertEqual("".join(self.runs(*listed)), "abcdez")
+
+    def test_only_existing_slow_suites_take_turns(self):
+        self.shell("a")
+        self.shell("unit", labels="quick")
+        self.shell("release_data")
+        for name in ("gone", "unit", "release_data", "a"):
+            self.assertEqual(self.runs(*self.turns(f"a\n{name}\n"), "--turn=0", code=1), [])
+            self.assertIn(f"turns.txt names {name}", self.said)
+
+    def test_the_turn_changes_with_the_commit_also_in_a_shallow_clone(self):
+        script = """source "$0"
+            root=full; git init -q full
+            for count in 1 2; do
+              git -C full -c user.name=a -c user.email=a@example.com commit -q --allow-empty -m "$count"
+              git clone -q --depth 1 "file://$PWD/full" "shallow$count"
+              echo "$(commit_number) $(root=shallow$count commit_number)"
+            done
+            root=bin commit_number || echo none"""
+        said = subprocess.check_output(["bash", "-euc", script, HERE / "needs.sh"], cwd=self.build, env={"PATH": os.environ["PATH"]})
+        first, first_shallow, second, second_shallow, without_git = said.decode().split()
+        self.assertEqual((first, second, without_git), ("1", "2", "none"))
+        self.assertNotEqual(int(first_shallow), int(second_shallow))
+
     def test_a_large_run_names_its_longest_suites_and_their_cpu_time(self):
         for number in range(20):
             self.shell(f"idle{number}")
