@@ -79,7 +79,9 @@ void MetaOrders::MoveLeader(const peer::MoveLeader& move, Answerer answer) {
 void MetaOrders::ProposeTable(const peer::ProposeTable& propose, Answerer answer) {
   const raft::GroupId group = NumberOfId(propose.group());
   Replica* replica = shard_->Find(group);
-  if (replica == nullptr || !replica->leader() || replica->machine() == nullptr) {
+  // A leader that does not serve yet would forget that it may fill, and then await its own fill.
+  if (replica == nullptr || !replica->leader() || replica->machine() == nullptr ||
+      (propose.may_fill() && !replica->serving())) {
     return AnswerCall(answer, peer::NOT_LEADER, "not the group's leader");
   }
   const uint64_t revision = propose.table().revision();

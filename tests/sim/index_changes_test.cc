@@ -47,6 +47,20 @@ TEST_F(IndexChanges, AFillContinuesWhereItWasAfterItsLeaderDies) {
   EXPECT_LE(Filled(), 4000 + 16 * kFillPageItems);  // Every sixteenth page records the progress.
 }
 
+// Meta asks for the fill while the groups still apply their logs.
+TEST_F(IndexChanges, AFillGoesOnAfterItsLoneNodeRestarts) {
+  scenario_.nodes = 1;
+  Start(3, {}, NumberedItems(300));
+  for (Micros delay = 0; delay < 40'000; delay += 1000) {
+    table_->Change(IndexAddition(index_));
+    RunFor(delay);
+    cluster().Restart(0, Death::kPower);
+    table_->AwaitActive();
+    table_->Change(IndexRemoval(index_));
+    table_->AwaitActive();
+  }
+}
+
 TEST_F(IndexChanges, OneGroupFillsAsManyPagesAtOnceAsSixteen) {
   scenario_.follow_key_share = true;
   scenario_.disk_min = scenario_.disk_max = 50'000;
