@@ -20,6 +20,16 @@
 
 namespace fastpath::client {
 
+// Drafts that a projected row has taken from the item. The fields are those of api::Owed::Ended.
+struct EndedDrafts {
+  uint64_t at = 0;
+  std::string row;
+  Item values;
+  std::vector<std::string> removed;
+  bool pending = false;
+  bool by_copy = false;
+};
+
 // An attribute that is neither in `values` nor in `removed` must stay as it is in the other store:
 // the item may have lost it by expiry.
 struct OwedRow {
@@ -30,6 +40,10 @@ struct OwedRow {
   std::vector<std::string> removed;
   bool deleted = false;  // The item was deleted; all attributes are in `removed`.
   std::string refusal;   // If not empty, the row is set aside for this reason.
+  // In a table with row ids, the values are for this row, and are the save with this version.
+  std::string row = {};
+  uint64_t saved = 0;
+  std::vector<EndedDrafts> ended = {};  // Keep them before any receipt. A row may have only these.
 };
 
 struct OwedPage {

@@ -11,6 +11,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -19,6 +20,19 @@
 #include "partition/api.pb.h"
 
 namespace fastpath::client {
+
+// A row's part in a table with row ids. The fields are those of api::Project::Drafts.
+struct ProjectedDrafts {
+  std::vector<std::string> names;
+  std::string row = {};
+  uint64_t saved = 0;
+  Item values = {};
+  bool left_out = false;
+  bool reread = false;
+  bool copy = false;
+  std::vector<std::string> added = {};
+  bool adopts = false;
+};
 
 struct Projection {
   client::Key key;
@@ -30,6 +44,7 @@ struct Projection {
   Item values = {};  // Of `owned`. The item loses those that are neither here nor in `left_out`.
   std::vector<std::string> left_out = {};  // Of `owned`: did not change, and are not sent.
   bool gone = false;                       // The row was deleted; no `values`, no `left_out`.
+  std::optional<ProjectedDrafts> drafts = {};
 };
 
 struct ProjectAnswer {
@@ -38,7 +53,8 @@ struct ProjectAnswer {
   bool stale = false;
   // Attributes of `left_out` that the item lacks: it had expired or was deleted here, or an earlier
   // row has not arrived yet. If no earlier row is on its way, read the row again and send it whole.
-  // Sending the same row again returns the same list.
+  // Sending the same row again returns the same list. `fastpath_row` stands for the drafts: send
+  // the same row with drafts that are `reread`.
   std::vector<std::string> missing = {};
   // Only in transactions; Client::Project is refused TOO_OLD instead. The table no longer knows
   // whether the row was deleted since (Client::RaiseFloor): read it again. Nothing changed.

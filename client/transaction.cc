@@ -94,6 +94,7 @@ std::string ReasonName(api::Code code) {
       return "TransactionConflict";
     case api::INVALID:
     case api::TOO_LARGE:
+    case api::NO_ROW:
       return "ValidationError";
     case api::TABLE_NOT_FOUND:
       return "ResourceNotFound";

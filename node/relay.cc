@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/replica/refusal.h"
 #include "partition/model/key.h"
+#include "partition/model/row_id.h"
 #include "partition/requests/barrier_range.h"
 #include "partition/requests/fresh.h"
 #include "partition/requests/read_hashes.h"
@@ -75,7 +76,8 @@ const api::Table* Relay::Admit(Replica& replica, const std::string& name, ReplyD
     return nullptr;
   }
   const api::Table* table = replica.machine()->FindTable(name);
-  if (table != nullptr && !table->fresh_pair().empty()) return table;
+  if (table != nullptr && (!table->fresh_pair().empty() || model::KeepsRowIds(*table)))
+    return table;
   const partition::Refusal missing{api::TABLE_NOT_FOUND,
                                    absl::StrCat("there is no table \"", name, "\"")};
   RefuseByState(replica, table == nullptr ? missing : NoFreshReads(name), std::move(done));
@@ -102,8 +104,12 @@ void Relay::Barrier(Replica& replica, const api::BarrierRequest& request, bool s
                     ReplyDone done) {
   const api::Table* table = Admit(replica, request.table(), done);
   if (table == nullptr) return;
+  if (!request.needs_rows() && table->fresh_pair().empty())
+    return RefuseByState(replica, NoFreshReads(table->name()), std::move(done));
+  if (request.needs_rows() && (request.keys().empty() || request.whole_partitions()))
+    return Refuse(done, api::INVALID, "a barrier for rows names their items");
   api::Reply reply;
-  if (!requests::NeedsBarrier(*table)) {
+  if (!(request.needs_rows() ? model::KeepsRowIds(*table) : requests::NeedsBarrier(*table))) {
     reply.mutable_barrier();
     return std::move(done)(reply);
   }
@@ -150,7 +156,7 @@ void Relay::Barrier(Replica& replica, const api::BarrierRequest& request, bool s
 void Relay::Serve(Replica& replica, const api::RelayRequest& request, Micros wait, ReplyDone done) {
   const api::Table* table = Admit(replica, request.table(), done);
   if (table == nullptr) return;
-  if (table->fresh_pair() != request.pair()) {
+  if (!table->fresh_pair().empty() && table->fresh_pair() != request.pair()) {
     return RefuseByState(
         replica,
         {api::CONDITION_FAILED, absl::StrCat("the pair ", table->fresh_pair(),
@@ -237,6 +243,7 @@ void Relay::Answer(const api::Table& table, Table& entry, const api::RelayReques
     for (const auto& [number, keyed] : entry.keyed) {
       if (number > request.number()) break;
       if (request.fail().takes_keys() && !keyed.request.keys().empty()) continue;
+      if (request.has_pass() && keyed.request.needs_rows()) continue;
       // With `only_keys`, the daemon gives each range an answer of its own.
       if (!request.pass().only_keys() || !requests::NamesRange(keyed.request))
         with_keys.push_back(number);

@@ -5,6 +5,7 @@
 // number only after the barrier has arrived. So the relay needs no Raft, and a former leader does
 // no harm. A poll removes nothing, so a daemon that freezes takes no barrier from its successor.
 // An answer that holds only for some keys names each of its barriers, and ends no other.
+// A barrier with `needs_rows` passes only by such an answer.
 //
 // Threads: the shard's executor.
 #pragma once

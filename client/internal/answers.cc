@@ -262,7 +262,19 @@ Result<OwedPage> OwedPageOf(const Answer& answer, const std::string& table) {
                          .values = *std::move(values),
                          .removed = {proto.removed().begin(), proto.removed().end()},
                          .deleted = proto.deleted(),
-                         .refusal = proto.refusal()});
+                         .refusal = proto.refusal(),
+                         .row = proto.row(),
+                         .saved = proto.saved()});
+    for (const api::Owed::Ended& ended : proto.ended()) {
+      values = model::DecodeItem(ended.values());
+      if (!values.ok()) return Unreadable(Outcome::kRefused, values.status());
+      page.rows.back().ended.push_back({ended.at(),
+                                        ended.row(),
+                                        *std::move(values),
+                                        {ended.removed().begin(), ended.removed().end()},
+                                        ended.pending(),
+                                        ended.by_copy()});
+    }
   }
   return page;
 }

@@ -305,6 +305,9 @@ class Core {
   void BarrierTimedOut(Op& op);
   void FreshReadTimedOut(Op& op, Micros now);
 
+  // missing_rows.cc. False: the refusal with NO_ROW is final.
+  bool AwaitRow(Op& op);
+
   // hear.cc: answers and broken connections.
   void OnOpened(Link& link);
   void OnFrame(Link& link, std::string_view frame);

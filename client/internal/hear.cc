@@ -187,6 +187,7 @@ void Core::OnError(Op& op, api::Reply reply) {
   ErrorClass error = ClassOf(reply.code());
   if (in_node_ && reply.code() == api::UNAUTHENTICATED) error.again = Again::kLater;
   if (reply.code() == api::SESSION_EXPIRED && RenewSession(op)) return;
+  if (reply.code() == api::NO_ROW && AwaitRow(op)) return;
   bool give_up = error.again == Again::kNever ||
                  (reply.code() == api::INTERNAL && ++op.internal_errors >= kInternalLimit);
   if (!give_up) {

@@ -63,6 +63,7 @@ struct Core::Op {
   bool maybe_executed = false;  // Some try may have taken effect, or still may.
   bool stamped = false;         // Its session has a not_after.
   bool session_renewed = false;
+  bool asked_for_row = false;
   bool leader_first = false;  // An eventual read whose first try went to the leader by choice.
   // Our map lacks the table. A follower may have missed its deletion, so the leader is asked.
   bool table_unknown = false;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/internal/missing_rows.h"
 #include "client/internal/multi_call.h"
 #include "client/internal/tables.h"
 #include "client/transaction.h"
@@ -154,6 +155,7 @@ class TransactWriteCall : public MultiCall<TransactWriteCall> {
       --earlier_tries_;
       return SendAgain(std::move(answer), 0);
     }
+    if (CancelledOnlyBy(answer, api::NO_ROW) && AskForRows(answer)) return;
     const bool again =
         MustStartAgain(answer) || (retry_conflicts_ && CancelledOnlyBy(answer, api::CONFLICT));
     if (!again) return done_(std::move(answer));
@@ -163,6 +165,25 @@ class TransactWriteCall : public MultiCall<TransactWriteCall> {
         at_once ? 0 : BackoffMicros(*core_.ports().random, Cause::kBusy, conflicts_++);
     if (Overdue(pause)) return EndCancelled(std::move(answer));
     SendAgain(std::move(answer), pause);
+  }
+
+  // False: the pair has been asked for all of them.
+  bool AskForRows(Answer& cancellation) {
+    if (!request_.ParseFromString(sent_)) return false;
+    api::Request barrier = BarrierForRows(
+        request_.transact_write(), cancellation.reply.transact_write(), core_.routing(), asked_);
+    if (barrier.barrier().keys().empty()) return false;
+    asked_.insert(barrier.barrier().table());
+    cancellation_ = std::move(cancellation);
+    Call(std::move(barrier), Target::Key(), &TransactWriteCall::RowsAnswered);
+    return true;
+  }
+
+  void RowsAnswered(Answer barrier) {
+    if (barrier.outcome == Outcome::kOk) return SendAgain(*std::move(cancellation_), 0);
+    Answer answer = RowIsUnknown(barrier.reply);
+    if (has_session_) answer.outcome = Outcome::kUnknown;  // As in EndCancelled.
+    done_(std::move(answer));
   }
 
   // No time is left for another attempt. If the caller gave the session, another core may have
@@ -181,6 +202,7 @@ class TransactWriteCall : public MultiCall<TransactWriteCall> {
   const bool retry_conflicts_;
   Core::Done done_;
   int earlier_tries_;  // Whose cancellations may still be ahead.
+  std::set<std::string> asked_;  // The tables whose missing rows the pair has looked for.
   int conflicts_ = 0;
   int restarts_ = 0;
   const Micros began_ = core_.ports().clock->Monotonic();

@@ -189,6 +189,7 @@ void TableAdmin::UpdateTable(const api::Request& request, const api::AuditEntry&
     return;
   }
   if (update.add_index().has_vector() && RefusedUnlessAllKnow(kVectors, done)) return;
+  if (update.write_behind().row_ids() && RefusedUnlessAllKnow(kRowIds, done)) return;
   if (update.has_throughput() || update.has_tuning() || update.enforce() ||
       model::TagsEnforce(update.tag().tags())) {
     done = OnceBudgetIsKnown(std::move(done));

@@ -44,6 +44,7 @@ class TableAdmin {
   static constexpr Feature kFreshTtl{partition::kFreshTtlVersion,
                                      "fresh reads of a table with a TTL"};
   static constexpr Feature kVectors{partition::kVectorVersion, "vector indexes"};
+  static constexpr Feature kRowIds{partition::kRowIdVersion, "drafts with row ids"};
 
   struct TableWaiter {
     api::Table table;  // As it was when the change began.

@@ -60,7 +60,7 @@ struct TransactPart {
   std::optional<absl::Status> key_error;  // The key does not fit the table.
   Cell* cell = nullptr;                   // Null: one of the above, or another group owns the key.
   Cell* fence = nullptr;                  // Only for a Project.
-  Cell* owed = nullptr;                   // Only for a client's write, if the table writes behind.
+  Cell* owed = nullptr;                   // For a client's write, or a Project with drafts.
 };
 
 // The rows as one such write would leave them.

@@ -8,12 +8,15 @@
 
 #include "absl/strings/str_cat.h"
 #include "partition/apply/write.h"
+#include "partition/changes/drafts.h"
+#include "partition/changes/owed_row.h"
 #include "partition/commands/command_version.h"
 #include "partition/commands/limits.h"
 #include "partition/model/attributes.h"
 #include "partition/model/codec.h"
 #include "partition/model/item_limit.h"
 #include "partition/model/project.h"
+#include "partition/model/row_id.h"
 #include "partition/rows/fence.h"
 #include "partition/rows/ttl.h"
 
@@ -54,13 +57,14 @@ model::AttributeNames NotWrittenBehind(
 class Projecting {
  public:
   Projecting(const api::Table& table, const api::Project& project, uint32_t version, Stamp stamp,
-             Cell& cell, Cell& fence, command::Outcome& outcome)
+             Cell& cell, ProjectedRows& rows, command::Outcome& outcome)
       : table_(table),
         project_(project),
         version_(version),
         stamp_(stamp),
         cell_(cell),
-        fence_(fence),
+        fence_(*rows.fence),
+        rows_(rows),
         outcome_(outcome),
         owned_(NotWrittenBehind(table, project.owned())),
         left_out_(NotWrittenBehind(table, project.left_out())) {}
@@ -70,6 +74,9 @@ class Projecting {
  private:
   void TakeNewest(const Fence* known, std::string_view floor);
   void TakeOlder(Fence known);
+  absl::Status Decide(const std::optional<Fence>& known);
+  void TakeDraftsAgain(const Fence& known);
+  void NoteDrafts();
   // Sets the outcome and returns false if the table cannot hold the item.
   bool SetAttributes(const model::AttributeNames& names, bool may_go, bool may_stay = false);
   void NoteVersion(const model::AttributeNames& may_miss);
@@ -82,14 +89,21 @@ class Projecting {
   const Stamp stamp_;
   Cell& cell_;
   Cell& fence_;
+  ProjectedRows& rows_;
   command::Outcome& outcome_;
   const model::AttributeNames owned_;
   const model::AttributeNames left_out_;
+  std::optional<DraftsAfter> drafts_;
 };
 
 absl::Status Projecting::Run() {
   if (table_.write_behind().items() || table_.write_behind().unfed()) {
     Refuse(outcome_, api::STALE, "Fastpath leads this table");
+    return absl::OkStatus();
+  }
+  if (project_.has_drafts() && !model::KeepsRowIds(table_)) {
+    Refuse(outcome_, api::TABLE_BUSY,
+           absl::StrCat("table ", table_.name(), " does not write drafts with row ids behind"));
     return absl::OkStatus();
   }
   const std::string_view floor = FloorOf(table_, project_.source());
@@ -104,11 +118,16 @@ absl::Status Projecting::Run() {
       known = *std::move(decoded);
     }
   }
+  if (absl::Status decided = Decide(known); !decided.ok()) {
+    return decided;
+  }
   const size_t length = known.has_value() ? known->position.size() : floor.size();
   if (length != 0 && position.size() != length) {
     Refuse(outcome_, api::INVALID,
            absl::StrCat("position: ", position.size(), " bytes, and earlier ones of source ",
                         project_.source(), " have ", length));
+  } else if (known.has_value() && position == known->position && drafts_.has_value()) {
+    TakeDraftsAgain(*known);
   } else if (known.has_value() && position <= known->position) {
     TakeOlder(*std::move(known));
   } else if (!known.has_value() && position <= floor) {
@@ -119,6 +138,45 @@ absl::Status Projecting::Run() {
     TakeNewest(known.has_value() ? &*known : nullptr, floor);
   }
   return absl::OkStatus();
+}
+
+// An older row never touches the drafts.
+absl::Status Projecting::Decide(const std::optional<Fence>& known) {
+  if (!project_.has_drafts() || (known.has_value() && project_.position() < known->position)) {
+    return absl::OkStatus();
+  }
+  const absl::StatusOr<api::Owed> owed = DecodeOwed(rows_.owed->EncodedIfPresent());
+  if (owed.ok()) {
+    const bool had_row = known.has_value() && !known->gone;
+    drafts_ = DecideDrafts(project_, {cell_.EncodedAt(stamp_), *owed, had_row}, stamp_);
+  }
+  return owed.status();
+}
+
+// The newest row comes again, as it does after a reread. Like any stale row, it creates no item.
+void Projecting::TakeDraftsAgain(const Fence& known) {
+  const std::string_view item = cell_.EncodedAt(stamp_);
+  const bool changes = drafts_->owes.has_value() ||
+                       !model::FirstDifference(item, drafts_->values, drafts_->names).empty();
+  if (known.gone != project_.gone() || (item.empty() && !known.gone)) {
+    return TakeOlder(known);
+  }
+  if (!changes) {
+    TakeOlder(known);
+  } else if (SetAttributes({}, project_.gone(), /*may_stay=*/true)) {
+    NoteVersion(left_out_);
+  } else {
+    return;
+  }
+  NoteDrafts();
+}
+
+// An item that has expired at once needs no drafts.
+void Projecting::NoteDrafts() {
+  rows_.owes = std::move(drafts_->owes);
+  if (drafts_->needs_reread && cell_.VisibleAt(stamp_)) {
+    outcome_.mutable_write()->add_missing(model::kRowAttribute);
+  }
 }
 
 void Projecting::TakeNewest(const Fence* known, std::string_view floor) {
@@ -141,6 +199,9 @@ void Projecting::TakeNewest(const Fence* known, std::string_view floor) {
     fence_.Remove();
   }
   NoteVersion(left_out_);
+  if (drafts_.has_value()) {
+    NoteDrafts();
+  }
 }
 
 // An older row sets only the attributes that newer rows left out. It never recreates an item that
@@ -185,6 +246,9 @@ bool Projecting::SetAttributes(const model::AttributeNames& names, bool may_go, 
   const std::string anew = there ? std::string() : ItemOfKey(table_, project_.key());
   std::string item =
       model::WithValues(there ? cell_.Encoded() : std::string_view(anew), project_.values(), names);
+  if (drafts_.has_value()) {
+    item = model::WithValues(item, drafts_->values, drafts_->names);
+  }
   if (may_go && model::CountAttributes(item) == KeyAttributes(table_)) {
     cell_.Remove();
     return true;
@@ -222,8 +286,9 @@ void Projecting::NoteMissing(std::string_view item, const model::AttributeNames&
 }  // namespace
 
 absl::Status ExecuteProject(const api::Table& table, const api::Project& project, uint32_t version,
-                            Stamp stamp, Cell& cell, Cell& fence, command::Outcome& outcome) {
-  return Projecting(table, project, version, stamp, cell, fence, outcome).Run();
+                            Stamp stamp, Cell& cell, ProjectedRows& rows,
+                            command::Outcome& outcome) {
+  return Projecting(table, project, version, stamp, cell, rows, outcome).Run();
 }
 
 }  // namespace fastpath::partition

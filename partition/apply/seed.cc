@@ -45,7 +45,8 @@ bool IsSeededVersion(const api::Project& seed, Stamp version) {
 
 absl::Status ExecuteSeed(const api::Table& table, const api::Project& seed, uint32_t version,
                          Stamp stamp, Cell& cell, Cell* owed, command::Outcome& outcome) {
-  if (owed == nullptr || table.write_behind().items() || table.write_behind().unfed()) {
+  if (owed == nullptr || table.write_behind().items() || table.write_behind().unfed() ||
+      table.write_behind().row_ids()) {
     Refuse(outcome, api::STALE, "the table has no attributes that can be seeded");
     return absl::OkStatus();
   }

@@ -143,12 +143,12 @@ bool RefuseMisplaced(const GroupState& state, const Chunk& chunk, ChunkStep& ste
     return true;
   }
   const bool locks = transact.has_prepare() || !transact.begin().elsewhere().empty();
-  const auto beside = std::count_if(
-      step.parts.begin(), step.parts.end(),
-      [](const TransactPart& part) { return part.fence != nullptr || part.owed != nullptr; });
+  size_t beside = 0;
+  for (const TransactPart& part : step.parts) {
+    beside += (part.fence != nullptr ? 1 : 0) + (part.owed != nullptr ? 1 : 0);
+  }
   const KeyShare share = state.catalog.ShareAt(step.version);
-  const bool full = chunk.locks.size() + step.parts.size() + static_cast<size_t>(beside) >
-                        share.Scale(kLockLimit) ||
+  const bool full = chunk.locks.size() + step.parts.size() + beside > share.Scale(kLockLimit) ||
                     (transact.has_begin() &&
                      state.transactions.records().size() >= share.Scale(kTransactRecordLimit));
   if (locks && full) {

@@ -57,22 +57,22 @@ absl::Status TryWrite(const GroupState& state, const Chunk& chunk, const ChunkSt
   if (part.fence != nullptr) {
     after.fence.emplace(part.fence->key()).Borrow(*part.fence);
   }
-  absl::Status tried = ExecuteWrite(*part.table, *part.write, *step.command, after.item,
-                                    after.fence.has_value() ? &*after.fence : nullptr, outcome);
+  ProjectedRows rows{after.fence.has_value() ? &*after.fence : nullptr, part.owed};
+  absl::Status tried =
+      ExecuteWrite(*part.table, *part.write, *step.command, after.item, rows, outcome);
   if (tried.ok() && part.table->has_regions()) {
     after.increments =
         TryGlobalWrite(*part.table, part.write, step.stamp, *part.cell, after.item, outcome);
   }
-  if (!tried.ok() || part.owed == nullptr || !after.item.changed()) {
+  if (!tried.ok() || part.owed == nullptr) {
     return tried;
   }
-  auto change =
-      TryOwing(state, chunk, *part.table, step.stamp, *part.cell, after.item, *part.owed, outcome);
-  if (!change.ok()) {
-    return change.status();
-  }
-  after.owed = *std::move(change);
-  return absl::OkStatus();
+  const bool projected = part.write->has_project();
+  after.owed = projected ? std::move(rows.owes)
+                         : OwedByWrite(*part.table, step.stamp, *part.cell, after.item);
+  return after.owed.has_value() ? CheckRoomToOwe(state, chunk, *part.table, step.stamp, *after.owed,
+                                                 projected, *part.owed, outcome)
+                                : absl::OkStatus();
 }
 
 // Reasons go into the log of the home group, whose version may not know these two codes.
@@ -238,7 +238,7 @@ void LocateParts(const GroupState& state, Chunk& chunk, ChunkStep& step,
     } else {
       part.cell = cell;
       part.fence = chunk.TouchFence(*part.table, write, *key);
-      if (!write.has_project() && !write.has_check()) {
+      if (write.has_project() ? write.project().has_drafts() : !write.has_check()) {
         part.owed = chunk.TouchOwed(*part.table, *key);
       }
     }
@@ -292,6 +292,12 @@ absl::Status ExecuteParts(const GroupState& state, Chunk& chunk, ChunkStep& step
     if (LeavesItem(part, after) || after.stale) {
       continue;
     }
+    if (after.owed.has_value()) {
+      absl::Status owed = Owe(state, chunk, *std::move(after.owed), step.stamp, *part.owed);
+      if (!owed.ok()) {
+        return owed;
+      }
+    }
     if (MovesOnlyFence(after)) {
       ExecuteRow(chunk, *part.fence, *after.fence);
       continue;
@@ -310,12 +316,6 @@ absl::Status ExecuteParts(const GroupState& state, Chunk& chunk, ChunkStep& step
     ExecuteRow(chunk, *part.cell, after.item);
     if (part.fence != nullptr) {
       ExecuteRow(chunk, *part.fence, *after.fence);
-    }
-    if (after.owed.has_value()) {
-      absl::Status owed = Owe(state, chunk, *std::move(after.owed), step.stamp, *part.owed);
-      if (!owed.ok()) {
-        return owed;
-      }
     }
   }
   return absl::OkStatus();

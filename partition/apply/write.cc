@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "partition/apply/index_changes.h"
 #include "partition/apply/project.h"
+#include "partition/changes/drafts.h"
 #include "partition/commands/command_version.h"
 #include "partition/commands/limits.h"
 #include "partition/expression/evaluate.h"
@@ -16,6 +17,7 @@
 #include "partition/model/index.h"
 #include "partition/model/item_limit.h"
 #include "partition/model/project.h"
+#include "partition/model/row_id.h"
 #include "partition/rows/require.h"
 #include "partition/rows/ttl.h"
 
@@ -26,6 +28,20 @@ namespace {
 // Whether a source may have given items invalid index keys. Clients can still write such items.
 bool HasUnfitKeys(const api::Table& table, uint32_t version) {
   return table.fence_space() != 0 && !table.indexes().empty() && version >= kUnfitKeysVersion;
+}
+
+bool NamesDraft(const api::Table& table, const api::UpdateTree& update) {
+  const auto is_draft = [&](const api::Path& path) {
+    return std::ranges::binary_search(table.write_behind().attributes(), path.steps(0).name());
+  };
+  return std::ranges::any_of(update.set(), is_draft, &api::SetAction::path) ||
+         std::ranges::any_of(update.remove(), is_draft) ||
+         std::ranges::any_of(update.add(), is_draft, &api::ValueAction::path) ||
+         std::ranges::any_of(update.delete_(), is_draft, &api::ValueAction::path);
+}
+
+bool DraftsDiffer(const api::Table& table, std::string_view a, std::string_view b) {
+  return !model::FirstDifference(a, b, model::NamesOf(table.write_behind().attributes())).empty();
 }
 
 // One write on one cell; the three operations share these steps.
@@ -52,6 +68,10 @@ class Execution {
   bool KeepsProtected(std::string_view after);
   // The same for the result of an update, whose index keys must be valid too.
   bool AllowsUpdate(std::string_view after);
+  // The next two are for a table with row ids, and set the outcome if they return false. The second
+  // gives `after` the item's id, with a new version if a draft changes.
+  bool TakesSaves();
+  bool KeepsRowId(std::string& after);
   void Remove();
   void ReturnOld(api::ReturnValues return_values);
 
@@ -100,11 +120,21 @@ void Execution::Put(std::string_view item, api::ReturnValues return_values) {
   }
   const std::string_view kept =
       HasUnfitKeys(table_, version_) ? cell_.EncodedAt(stamp_) : std::string_view();
-  if (!KeepsProtected(item) || !FitsIndexes(table_, version_, item, kept, outcome_)) {
+  const bool has_ids = model::KeepsRowIds(table_);
+  if ((has_ids && DraftsDiffer(table_, {}, item) && !TakesSaves()) || !KeepsProtected(item) ||
+      !FitsIndexes(table_, version_, item, kept, outcome_)) {
     return;
   }
-  ReturnOld(return_values);
-  cell_.Replace(item, {stamp_, ExpirySeconds(table_, item, stamp_)});
+  const ValueHeader header{stamp_, ExpirySeconds(table_, item, stamp_)};
+  if (!has_ids) {
+    ReturnOld(return_values);
+    cell_.Replace(item, header);
+  } else if (std::string with_id(item); KeepsRowId(with_id)) {
+    ReturnOld(return_values);
+    cell_.ReplaceOwned(std::move(with_id), header);
+  } else {
+    return;
+  }
   outcome_.mutable_write()->set_version(stamp_);
 }
 
@@ -116,6 +146,10 @@ absl::Status Execution::Delete(const api::Delete& del) {
     }
   }
   if (!KeepsProtected({})) {
+    return absl::OkStatus();
+  }
+  if (model::KeepsRowIds(table_) && !model::RowIdOf(cell_.EncodedAt(stamp_)).row.empty()) {
+    Refuse(outcome_, api::INVALID, "the item belongs to a row of PostgreSQL: delete that row");
     return absl::OkStatus();
   }
   ReturnOld(del.return_values());
@@ -146,6 +180,34 @@ bool Execution::AllowsUpdate(std::string_view after) {
          FitsIndexes(table_, version_, after, cell_.EncodedAt(stamp_), outcome_);
 }
 
+bool Execution::TakesSaves() {
+  const std::string_view item = cell_.EncodedAt(stamp_);
+  if (table_.write_behind().adopting() ? !item.empty() : !model::RowIdOf(item).row.empty()) {
+    return true;
+  }
+  Refuse(outcome_, api::NO_ROW,
+         "a draft needs a row in PostgreSQL, and this key has none, or its row has expired");
+  return false;
+}
+
+// Programs write back the items that they have read, so an old version is no error.
+bool Execution::KeepsRowId(std::string& after) {
+  const std::string_view before = cell_.EncodedAt(stamp_);
+  const std::string_view named = model::FindEncoded(after, model::kRowAttribute);
+  if (!named.empty() && named != model::FindEncoded(before, model::kRowAttribute)) {
+    Refuse(outcome_, api::INVALID,
+           absl::StrCat("attribute ", model::kRowAttribute,
+                        " is protected: it names another row than the item's"));
+    return false;
+  }
+  model::RowId id = model::RowIdOf(before);
+  if (DraftsDiffer(table_, before, after)) id.saved = NextSaved(id.saved, stamp_);
+  after = model::WithRowId(after, id);
+  const bool fits = !model::IsTooLarge(after);
+  if (!fits) Refuse(outcome_, api::TOO_LARGE, kItemTooLargeMessage);
+  return fits;
+}
+
 void Execution::Remove() {
   outcome_.mutable_write()->set_version(0);
   if (cell_.present()) {
@@ -171,6 +233,10 @@ absl::Status Execution::Update(const api::Update& update) {
       return holds.status();
     }
   }
+  const bool has_ids = model::KeepsRowIds(table_);
+  if (has_ids && NamesDraft(table_, update.update()) && !TakesSaves()) {
+    return absl::OkStatus();
+  }
   const bool exists = cell_.VisibleAt(stamp_);
   const absl::StatusOr<std::string> fresh = exists ? std::string() : NewItem(update.key());
   if (!fresh.ok()) {
@@ -195,7 +261,7 @@ absl::Status Execution::Update(const api::Update& update) {
            ToStd(after.status().message()));
   } else if (idle && version_ >= kRemovalVersion) {
     Remove();
-  } else if (AllowsUpdate(*after)) {
+  } else if (AllowsUpdate(*after) && (!has_ids || KeepsRowId(*after))) {
     Store(update, *std::move(after), std::move(updated));
   }
   return absl::OkStatus();
@@ -276,7 +342,7 @@ bool PutAsksForItem(const api::Table& table) {
 namespace {
 
 absl::Status Execute(const api::Table& table, const command::Write& write,
-                     const command::Command& command, Cell& cell, Cell* fence,
+                     const command::Command& command, Cell& cell, ProjectedRows& rows,
                      command::Outcome& outcome) {
   Execution execution(table, command.version(), command.stamp(), cell, outcome);
   switch (write.op_case()) {
@@ -289,12 +355,12 @@ absl::Status Execute(const api::Table& table, const command::Write& write,
     case command::Write::kCheck:
       return execution.Check(write.check());
     case command::Write::kProject:
-      if (fence == nullptr) {
+      if (rows.fence == nullptr) {
         Refuse(outcome, api::INVALID, NoProjectionsMessage(table.name()));
         return absl::OkStatus();
       }
-      return ExecuteProject(table, write.project(), command.version(), command.stamp(), cell,
-                            *fence, outcome);
+      return ExecuteProject(table, write.project(), command.version(), command.stamp(), cell, rows,
+                            outcome);
     case command::Write::OP_NOT_SET:
       break;
   }
@@ -309,15 +375,15 @@ void ExecutePut(const api::Table& table, std::string_view item, uint32_t version
 }
 
 absl::Status ExecuteWrite(const api::Table& table, const command::Write& write,
-                          const command::Command& command, Cell& cell, Cell* fence,
+                          const command::Command& command, Cell& cell, ProjectedRows& rows,
                           command::Outcome& outcome) {
   if (!write.return_capacity()) {
-    return Execute(table, write, command, cell, fence, outcome);
+    return Execute(table, write, command, cell, rows, outcome);
   }
   size_t bytes = cell.VisibleAt(command.stamp()) ? cell.SizeBytes() : 0;
   const bool indexed = !table.indexes().empty() && !write.has_check();
   const std::string before(indexed ? cell.EncodedAt(command.stamp()) : std::string_view());
-  absl::Status executed = Execute(table, write, command, cell, fence, outcome);
+  absl::Status executed = Execute(table, write, command, cell, rows, outcome);
   if (outcome.code() == api::OK) {
     bytes = std::max(bytes, cell.SizeBytes());
   } else if (outcome.code() != api::CONDITION_FAILED) {

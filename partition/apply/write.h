@@ -8,16 +8,17 @@
 #include "absl/status/status.h"
 #include "partition/api.pb.h"
 #include "partition/apply/overlay.h"
+#include "partition/apply/project.h"
 #include "partition/command.pb.h"
 #include "partition/rows/value_header.h"
 
 namespace fastpath::partition {
 
 // Executes `write`, a part of `command`, on its item's cell; a check changes nothing. The result or
-// refusal goes to `outcome`. After a refusal the cell is unchanged. `fence` is for a Project, and
-// null if the table accepts none. DataLoss: the stored item is corrupt, which stops the group.
+// refusal goes to `outcome`. After a refusal the cell is unchanged. `rows` are for a Project.
+// DataLoss: the stored item is corrupt, which stops the group.
 absl::Status ExecuteWrite(const api::Table& table, const command::Write& write,
-                          const command::Command& command, Cell& cell, Cell* fence,
+                          const command::Command& command, Cell& cell, ProjectedRows& rows,
                           command::Outcome& outcome);
 
 // The same for a plain put. `item` outlives the cell.

@@ -1,5 +1,6 @@
 #include "partition/apply/write_behind.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -39,11 +40,14 @@ absl::Status TakeReceipt(const GroupState& state, Chunk& chunk, const api::Recei
     return absl::OkStatus();
   }
   api::Owed now = *known;
+  auto& ended = *now.mutable_ended();
+  const auto later = [&](const api::Owed::Ended& each) { return each.at() > receipt.version(); };
+  if (receipt.version() <= version) ended.erase(ended.begin(), std::ranges::find_if(ended, later));
   if (receipt.version() == version) {
     now.set_refusal(receipt.refusal());
   } else if (accepted && known->since() <= receipt.version() && receipt.version() < version) {
     now.set_since(receipt.version() + 1);
-  } else {
+  } else if (now.ended_size() == known->ended_size()) {
     return absl::OkStatus();
   }
   SetOwedRow(state, chunk, row, *known, &now, version);
@@ -52,27 +56,33 @@ absl::Status TakeReceipt(const GroupState& state, Chunk& chunk, const api::Recei
 
 }  // namespace
 
-absl::StatusOr<std::optional<api::Owed>> TryOwing(const GroupState& state, const Chunk& chunk,
-                                                  const api::Table& table, Stamp stamp, Cell& item,
-                                                  Cell& after, Cell& row,
-                                                  command::Outcome& outcome) {
-  std::optional<api::Owed> change =
-      OwedBy(table.write_behind(), item.EncodedAt(stamp), after.EncodedIfPresent());
-  if (!change.has_value()) return change;
+std::optional<api::Owed> OwedByWrite(const api::Table& table, Stamp stamp, Cell& item,
+                                     Cell& after) {
+  if (!after.changed()) return std::nullopt;
+  return OwedBy(table.write_behind(), item.EncodedAt(stamp), after.EncodedIfPresent());
+}
+
+absl::Status CheckRoomToOwe(const GroupState& state, const Chunk& chunk, const api::Table& table,
+                            Stamp stamp, const api::Owed& change, bool projected, Cell& row,
+                            command::Outcome& outcome) {
+  const uint64_t factor = projected ? 2 : 1;
+  const size_t row_limit = factor * kOwedRowLimitBytes;
   const bool full = chunk.TallyNow(state, table.write_behind().space()).bytes >=
-                    OwedLimitBytes(table, state.catalog.buckets());
+                    factor * OwedLimitBytes(table, state.catalog.buckets());
   const std::string_view stored = row.EncodedIfPresent();
-  if (!full && stored.size() + change->ByteSizeLong() <= kOwedRowLimitBytes) return change;
+  if (!full && stored.size() + change.ByteSizeLong() <= row_limit) return absl::OkStatus();
   const absl::StatusOr<api::Owed> known = DecodeOwed(stored);
   if (!known.ok()) return known.status();
-  const size_t bytes = MergedOwed(*known, *change, stamp).ByteSizeLong();
-  if (bytes > stored.size() && (full || (row.present() && bytes > kOwedRowLimitBytes))) {
+  // It only moves values within the row.
+  if (change.ended_size() == 1 && change.ended(0).pending()) return absl::OkStatus();
+  const size_t bytes = MergedOwed(*known, change, stamp).ByteSizeLong();
+  if (bytes > stored.size() && (full || (row.present() && bytes > row_limit))) {
     outcome.Clear();
     Refuse(outcome, api::BACKLOG_FULL,
            absl::StrCat("table ", table.name(),
                         " holds its limit of changes that are not written behind yet"));
   }
-  return change;
+  return absl::OkStatus();
 }
 
 absl::Status Owe(const GroupState& state, Chunk& chunk, api::Owed change, Stamp stamp, Cell& row) {

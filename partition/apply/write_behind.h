@@ -12,12 +12,13 @@
 
 namespace fastpath::partition {
 
-// The change that is owed if `item` becomes `after`; nullopt if none is. Refuses the write in
-// `outcome` if the table has no room for the change.
-absl::StatusOr<std::optional<api::Owed>> TryOwing(const GroupState& state, const Chunk& chunk,
-                                                  const api::Table& table, Stamp stamp, Cell& item,
-                                                  Cell& after, Cell& row,
-                                                  command::Outcome& outcome);
+// The change that is owed if a client's write makes `item` into `after`; nullopt if none is.
+std::optional<api::Owed> OwedByWrite(const api::Table& table, Stamp stamp, Cell& item, Cell& after);
+// Refuses the write in `outcome` if the table has no room for the change. Projected rows have twice
+// the room, because pending drafts may fill the table until their rows' deletions have arrived.
+absl::Status CheckRoomToOwe(const GroupState& state, const Chunk& chunk, const api::Table& table,
+                            Stamp stamp, const api::Owed& change, bool projected, Cell& row,
+                            command::Outcome& outcome);
 // Adds such a change to the row.
 absl::Status Owe(const GroupState& state, Chunk& chunk, api::Owed change, Stamp stamp, Cell& row);
 // Sets a row from a backup. It keeps its version, so the other store skips it if it has a newer

@@ -40,7 +40,7 @@ bool IsSeedStep(const ChunkStep& step) {
   return step.fence != nullptr && model::IsSeed(step.command->write().project());
 }
 
-absl::Status ExecuteOn(ChunkStep& step, Cell& cell) {
+absl::Status ExecuteOn(ChunkStep& step, Cell& cell, ProjectedRows& rows) {
   if (IsSeedStep(step)) {
     return ExecuteSeed(*step.table, step.command->write().project(), step.version, step.stamp, cell,
                        step.owed, *step.outcome);
@@ -49,8 +49,7 @@ absl::Status ExecuteOn(ChunkStep& step, Cell& cell) {
     ExecutePut(*step.table, step.put->item, step.version, step.stamp, cell, *step.outcome);
     return absl::OkStatus();
   }
-  return ExecuteWrite(*step.table, step.command->write(), *step.command, cell, step.fence,
-                      *step.outcome);
+  return ExecuteWrite(*step.table, step.command->write(), *step.command, cell, rows, *step.outcome);
 }
 
 // The deletion of an absent item gets a time and a record too, to beat older writes of other
@@ -70,23 +69,28 @@ absl::Status FinishGlobalWrite(const GroupState& state, Chunk& chunk, ChunkStep&
   return absl::OkStatus();
 }
 
-// Works on a copy: the record needs both items, and the write may still be refused for what it
+// Works on copies: the record needs both items, and the write may still be refused for what it
 // owes.
 absl::Status ExecuteWatched(const GroupState& state, Chunk& chunk, ChunkStep& step) {
   Cell after{std::string()};
   after.Borrow(*step.cell);
-  if (absl::Status tried = ExecuteOn(step, after); !tried.ok()) return tried;
+  std::optional<Cell> fence;
+  if (step.fence != nullptr) fence.emplace(std::string()).Borrow(*step.fence);
+  ProjectedRows rows{fence.has_value() ? &*fence : nullptr, step.owed};
+  if (absl::Status tried = ExecuteOn(step, after, rows); !tried.ok()) return tried;
   if (step.table->has_regions()) return FinishGlobalWrite(state, chunk, step, after);
-  if (!after.changed()) return absl::OkStatus();
-  if (step.owed != nullptr && !IsSeedStep(step)) {
-    auto change = TryOwing(state, chunk, *step.table, step.stamp, *step.cell, after, *step.owed,
-                           *step.outcome);
-    if (!change.ok() || step.outcome->code() != api::OK) return change.status();
-    if (change->has_value()) {
-      absl::Status owed = Owe(state, chunk, **std::move(change), step.stamp, *step.owed);
-      if (!owed.ok()) return owed;
-    }
+  if (step.owed != nullptr && step.fence == nullptr) {
+    rows.owes = OwedByWrite(*step.table, step.stamp, *step.cell, after);
   }
+  if (rows.owes.has_value()) {
+    absl::Status status = CheckRoomToOwe(state, chunk, *step.table, step.stamp, *rows.owes,
+                                         fence.has_value(), *step.owed, *step.outcome);
+    if (!status.ok() || step.outcome->code() != api::OK) return status;
+    status = Owe(state, chunk, *std::move(rows.owes), step.stamp, *step.owed);
+    if (!status.ok()) return status;
+  }
+  if (fence.has_value() && fence->changed()) step.fence->Adopt(*fence);
+  if (!after.changed()) return absl::OkStatus();
   std::string_view source;
   if (step.fence != nullptr) source = step.command->write().project().source();
   RecordChange(state, chunk, *step.table, *step.cell, after.EncodedIfPresent(),
@@ -107,6 +111,7 @@ void LocateItem(const GroupState& state, Chunk& chunk, ChunkStep& step,
         *step.table, storage::DataKey(step.table->space(), key->hash, key->partition, key->sort),
         ask);
     if (step.command == nullptr || !step.command->write().has_project() ||
+        step.command->write().project().has_drafts() ||
         model::IsSeed(step.command->write().project())) {
       step.owed = chunk.TouchOwed(*step.table, *key);
     }
@@ -144,9 +149,11 @@ void LocateWrite(const GroupState& state, Chunk& chunk, ChunkStep& step) {
 absl::Status WriteItem(GroupState& state, Chunk& chunk, ChunkStep& step) {
   if (RefuseWrite(state, chunk, step)) return absl::OkStatus();
   const bool watched = step.owed != nullptr || model::RecordsChanges(*step.table);
+  ProjectedRows rows{step.fence};
   absl::Status executed =
-      watched ? ExecuteWatched(state, chunk, step) : ExecuteOn(step, *step.cell);
-  if (!executed.ok() || step.outcome->code() == api::BACKLOG_FULL) return executed;
+      watched ? ExecuteWatched(state, chunk, step) : ExecuteOn(step, *step.cell, rows);
+  const api::Code code = step.outcome->code();
+  if (!executed.ok() || code == api::BACKLOG_FULL || code == api::NO_ROW) return executed;
   if (step.put.has_value()) {
     RecordOutcome(state, chunk, step, step.put->session, step.bucket);
   } else {

@@ -89,6 +89,13 @@ class Needs {
 
 Reach ReachOf(const api::Key& key) { return {key.partition(), key.sort(), key.sort()}; }
 
+// A barrier for rows follows a refused write, and tells its caller no more than that write.
+void AddBarrier(const api::BarrierRequest& barrier, std::string_view table, Needs& needs) {
+  const Right right = barrier.needs_rows() ? Right::kWrite : Right::kRead;
+  for (const api::Key& key : barrier.keys()) needs.AddItems(right, table, ReachOf(key));
+  needs.AddInPart(right, table);
+}
+
 // The next two are for api::WriteRequest and api::TransactItem.
 template <class Write>
 Reach ReachOfWrite(const api::Table& table, const Write& write) {
@@ -202,10 +209,7 @@ void AddRequest(const api::Request& request, Needs& needs) {
     case Access::kDescribeInPart:
       return needs.AddInPart(Right::kDescribe, table);
     case Access::kReadInPart:
-      for (const api::Key& key : request.barrier().keys()) {
-        needs.AddItems(Right::kRead, table, ReachOf(key));
-      }
-      return needs.AddInPart(Right::kRead, table);
+      return AddBarrier(request.barrier(), table, needs);
     case Access::kReadPartition:
       return needs.AddItems(Right::kRead, table, {.partition = traits.route.bytes});
     case Access::kGet:

@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <iterator>
+#include <utility>
 
 #include "partition/model/attributes.h"
 #include "partition/model/codec.h"
 #include "partition/model/project.h"
+#include "partition/model/row_id.h"
 
 namespace fastpath::partition {
 namespace {
@@ -31,6 +33,13 @@ void SetRemoved(const AttributeNames& names, api::Owed& owed) {
     removed.Add(std::string(name));
   }
   owed.mutable_removed()->Swap(&removed);
+}
+
+void KeepOlder(const api::Owed& older, api::Owed& newer) {
+  const AttributeNames removed = model::NamesOf(newer.removed());
+  newer.set_values(model::WithValues(older.values(), newer.values(),
+                                     NamesOfBoth(NamesIn(newer.values()), removed)));
+  SetRemoved(NamesOfBoth(model::NamesOf(older.removed()), removed), newer);
 }
 
 }  // namespace
@@ -61,21 +70,25 @@ std::optional<api::Owed> OwedBy(const api::WriteBehind& settings, std::string_vi
   api::Owed owed;
   owed.set_values(model::WithValues({}, after, names));
   owed.set_deleted(after.empty());
+  if (settings.row_ids() && !settings.items()) {
+    model::RowId id = model::RowIdOf(after);
+    owed.set_row(std::move(id.row));
+    owed.set_saved(id.saved);
+  }
   const AttributeNames lacked = model::NamesWithout(names, NamesIn(before));
   // The row of an expired item is still there. A new item must not inherit its columns.
   SetRemoved(owed.deleted() || item_owed ? names : model::NamesWithout(names, lacked), owed);
   return owed;
 }
 
-void KeepOlder(const api::Owed& older, api::Owed& newer) {
-  const AttributeNames removed = model::NamesOf(newer.removed());
-  newer.set_values(model::WithValues(older.values(), newer.values(),
-                                     NamesOfBoth(NamesIn(newer.values()), removed)));
-  SetRemoved(NamesOfBoth(model::NamesOf(older.removed()), removed), newer);
-}
-
 api::Owed MergedOwed(const api::Owed& known, api::Owed change, uint64_t stamp) {
-  KeepOlder(known, change);
+  if (change.ended().empty()) KeepOlder(known, change);
+  auto ended = known.ended();
+  for (api::Owed::Ended& each : *change.mutable_ended()) {
+    each.set_at(stamp);
+    ended.Add(std::move(each));
+  }
+  change.mutable_ended()->Swap(&ended);
   change.set_since(known.since() != 0 && known.refusal().empty() ? known.since() : stamp);
   return change;
 }

@@ -34,9 +34,12 @@ uint64_t OwedLimitBytes(const api::Table& table, const storage::BucketRange& buc
 // absent one is empty.
 std::optional<api::Owed> OwedBy(const api::WriteBehind& settings, std::string_view before,
                                 std::string_view after);
-// Adds the values and removals of `older` for attributes that `newer` does not mention.
-void KeepOlder(const api::Owed& older, api::Owed& newer);
-// The row after a change at `stamp`. A row that was set aside starts to wait anew.
+// False: the row has only ended drafts, or is empty.
+inline bool HasPendingChange(const api::Owed& owed) {
+  return !owed.values().empty() || !owed.removed().empty() || owed.deleted();
+}
+// The row after a change at `stamp`. It keeps the values and removals that the change does not
+// mention, unless the change ends them. A row that was set aside starts to wait anew.
 api::Owed MergedOwed(const api::Owed& known, api::Owed change, uint64_t stamp);
 
 }  // namespace fastpath::partition

@@ -18,7 +18,7 @@ constexpr uint32_t VersionIf(bool used, uint32_t version) { return used ? versio
 
 // This holds for a single write and for a write of a transaction.
 uint32_t VersionOfItemWrite(const command::Write& write) {
-  if (write.has_project()) return kProjectVersion;
+  if (write.has_project()) return write.project().has_drafts() ? kRowIdVersion : kProjectVersion;
   const api::Condition& condition = ConditionOf(write);
   if (condition.has_item_version()) return kItemVersionVersion;
   return VersionIf(condition.has_flat(), kExpressionVersion);
@@ -87,6 +87,13 @@ SpaceNeed NeedOfMerge(const command::Merge& merge) {
   return std::ranges::all_of(merge.states(), is_tombstone) ? SpaceNeed::kFrees : SpaceNeed::kGrows;
 }
 
+uint32_t VersionOfRows(const api::BackupRows& rows) {
+  const auto has_id = [](const api::Owed& owed) {
+    return !owed.row().empty() || owed.saved() != 0 || !owed.ended().empty();
+  };
+  return std::ranges::any_of(rows.owed(), has_id) ? kRowIdVersion : kBackupVersion;
+}
+
 uint32_t VersionOfSettled(const command::TableSettled& settled) {
   return VersionIf(settled.revision() != 0 || settled.state() == api::UPDATING,
                    kTableUpdateVersion);
@@ -139,7 +146,7 @@ CommandTraits TraitsOfOperation(const command::Command& command) {
     case Command::kPin:
       return {kBackupVersion, SpaceNeed::kVital};
     case Command::kLoadRows:
-      return {kBackupVersion, SpaceNeed::kGrows};
+      return {VersionOfRows(command.load_rows().rows()), SpaceNeed::kGrows};
     case Command::kSplit:
       return {kSplitVersion, SpaceNeed::kGrows};
     case Command::kMerge:

@@ -11,7 +11,7 @@
 namespace fastpath::partition {
 
 // The highest command version this binary can apply and propose.
-inline constexpr uint32_t kCommandVersion = 29;
+inline constexpr uint32_t kCommandVersion = 30;
 // The lowest version at which a group serves. Older groups still replay their logs, so only apply
 // and `fastpathd recover` may ask for the versions up to this one.
 inline constexpr uint32_t kLowestServedVersion = 28;
@@ -141,6 +141,8 @@ inline constexpr uint32_t kFreshTtlVersion = 29;
 inline constexpr uint32_t kSharedEntryVersion = 29;
 // Adds vector indexes.
 inline constexpr uint32_t kVectorVersion = 29;
+// Drafts can belong to row ids: adds Project.drafts, and fields of WriteBehind and Owed.
+inline constexpr uint32_t kRowIdVersion = 30;
 
 // Whether the change is about an index.
 bool ChangesIndexes(const api::UpdateTableRequest& change);

@@ -122,7 +122,9 @@ bool Known(const api::Delete& del) {
          (!del.has_condition() || Known(del.condition()));
 }
 
-bool Known(const api::Project& project) { return Flat(project) && Flat(project.key()); }
+bool Known(const api::Project& project) {
+  return Flat(project) && Flat(project.key()) && (!project.has_drafts() || Flat(project.drafts()));
+}
 
 // command::Write, api::WriteRequest and api::TransactItem have these in common.
 template <typename Write>

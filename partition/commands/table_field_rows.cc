@@ -222,6 +222,8 @@ constexpr SettingField kFieldsOfWriteBehind[] = {
     {api::WriteBehind::kLimitBytesFieldNumber, kStreamVersion, SetBy::kCreator},
     {api::WriteBehind::kSpaceFieldNumber, kStreamVersion, SetBy::kLater},
     {api::WriteBehind::kUnfedFieldNumber, kStreamVersion, SetBy::kCreator},
+    {api::WriteBehind::kRowIdsFieldNumber, kRowIdVersion, SetBy::kCreator},
+    {api::WriteBehind::kAdoptingFieldNumber, kRowIdVersion, SetBy::kCreator},
 };
 
 constexpr SettingField kFieldsOfMembership[] = {

@@ -40,6 +40,11 @@ absl::StatusOr<EncodedKey> KeyOfRow(const api::Table& table, const api::Owed& ow
       std::adjacent_find(removed.begin(), removed.end(), std::greater_equal<>()) != removed.end()) {
     return absl::InvalidArgumentError("an owed row is malformed");
   }
+  for (const api::Owed::Ended& ended : owed.ended()) {
+    if (!ValidateItem(ended.values()).ok()) {
+      return absl::InvalidArgumentError("an owed row has malformed ended drafts");
+    }
+  }
   return EncodeKey(table, owed.key());
 }
 

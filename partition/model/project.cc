@@ -6,6 +6,7 @@
 #include "partition/model/codec.h"
 #include "partition/model/encoded.h"
 #include "partition/model/item_limit.h"
+#include "partition/model/row_id.h"
 #include "partition/model/seed.h"
 
 namespace fastpath::model {
@@ -77,7 +78,30 @@ absl::Status CheckSeed(const api::Project& seed) {
   if (seed.position().size() != sizeof(uint64_t)) {
     return InvalidField("position", "a seed has the item's version here, in 8 bytes");
   }
+  if (seed.has_drafts()) return InvalidField("drafts", "a seed has none");
   return seed.left_out().empty() ? absl::OkStatus() : InvalidField("left_out", "a seed has none");
+}
+
+absl::Status CheckDrafts(const api::Project& project) {
+  const api::Project::Drafts& drafts = project.drafts();
+  AttributeNames names, added;
+  absl::Status status = Check("drafts.names", drafts.names(), names);
+  if (status.ok()) status = Check("drafts.added", drafts.added(), added);
+  if (status.ok()) status = CheckValues(drafts.values(), names);
+  if (!status.ok()) return status;
+  if (!std::ranges::includes(names, added)) return InvalidField("drafts.added", "not in names");
+  if (Has(names, kRowAttribute) || Has(names, kSavedAttribute)) {
+    return InvalidField("drafts.names", "the id and the version are no drafts");
+  }
+  if (drafts.row().empty() != project.gone() || drafts.row().size() > kRowIdLimitBytes) {
+    return InvalidField("drafts.row",
+                        absl::StrCat("1 to ", kRowIdLimitBytes, " bytes, or none if it is gone"));
+  }
+  if (drafts.saved() >= kSavedLimit) return InvalidField("drafts.saved", "2^62 or more");
+  if ((project.gone() || drafts.left_out()) && !drafts.values().empty()) {
+    return InvalidField("drafts.values", "a row that is gone or leaves them out has none");
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -106,6 +130,7 @@ absl::Status ValidateProject(const api::Project& project) {
   if (status.ok()) status = Check("owned", project.owned(), owned);
   if (status.ok()) status = Check("left_out", project.left_out(), left_out);
   if (status.ok()) status = CheckValues(project.values(), owned);
+  if (status.ok() && project.has_drafts()) status = CheckDrafts(project);
   if (!status.ok()) return status;
   if (project.gone() && !(project.values().empty() && left_out.empty())) {
     return InvalidField("gone", "a deleted row has neither values nor left_out");
@@ -120,7 +145,8 @@ absl::Status ValidateProject(const api::Project& project) {
 }
 
 absl::Status CheckOwned(const api::Table& table, const api::Project& project) {
-  return CheckNoKeys(table, "owned", project.owned());
+  const absl::Status status = CheckNoKeys(table, "owned", project.owned());
+  return status.ok() ? CheckNoKeys(table, "drafts.names", project.drafts().names()) : status;
 }
 
 absl::Status ValidateProtected(const api::Table& table) {
@@ -135,6 +161,10 @@ absl::Status ValidateProtected(const api::Table& table) {
     if (Has(sorted, name)) {
       return InvalidField(Quoted(name), "an attribute cannot be both protected and written behind");
     }
+  }
+  if (table.write_behind().row_ids() &&
+      (Has(behind, kRowAttribute) || Has(behind, kSavedAttribute))) {
+    return InvalidField("write_behind", "the id and the version of a row are no drafts");
   }
   return CheckNoKeys(table, "write_behind", owed);
 }

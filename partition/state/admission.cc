@@ -117,6 +117,10 @@ std::optional<Refusal> AdmitOperation(const api::Table& table, const Request& re
     *out->mutable_project() = request.project();
     Sort(*out->mutable_project()->mutable_owned());
     Sort(*out->mutable_project()->mutable_left_out());
+    if (request.project().has_drafts()) {
+      Sort(*out->mutable_project()->mutable_drafts()->mutable_names());
+      Sort(*out->mutable_project()->mutable_drafts()->mutable_added());
+    }
     return Check(table, request.project());
   }
   return Invalid("write: neither put, update, delete nor project");

@@ -10,7 +10,7 @@ target_compile_definitions(partition_tests PRIVATE FASTPATH_TEST_DIR="${CMAKE_CU
 file(GLOB sources CONFIGURE_DEPENDS state_*.cc)
 fastpath_test(partition_state ${sources} LABELS rocksdb)
 fastpath_test(partition_changes changes/cases_test.cc changes/model_test.cc changes/journal_test.cc
-              LABELS rocksdb)
+              changes/row_ids_test.cc changes/row_ids_model_test.cc LABELS rocksdb)
 fastpath_test(partition_region_rules region_rules.cc)
 fastpath_test(partition_region_apply region_apply.cc LABELS rocksdb)
 fastpath_test(partition_transact transact_coordinator.cc transact_commit_model.cc LABELS rocksdb)

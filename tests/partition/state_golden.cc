@@ -821,6 +821,24 @@ void SharedEntryStory(Log& log) {
   share({count, count});  // The second is a retry.
 }
 
+void RowIdStory(Log& log) {
+  log.version = kRowIdVersion;
+  log.SetTable(TableWithRowIds());
+  const command::Write save = UpdateOf(S("a"), Add("draft", 1));
+  const model::Item columns = I({{"draft", N(5000)}});
+  log.Append(save);
+  log.Append(DraftRow{.position = 1, .row = "x", .columns = columns}.Write());
+  log.Append(save);
+  const Stamp saved = log.stamp;
+  log.Append(DeleteOf(S("a")));
+  log.Append(DraftRow{.position = 2, .row = "x", .left_out = true}.Write());
+  log.Append(ReceiptOf(K(S("a")), saved));
+  log.Append(DraftRow{.position = 3, .row = "y", .left_out = true}.Write());
+  log.Append(DraftRow{.position = 3, .row = "y", .columns = columns, .reread = true}.Write());
+  log.Append(DraftRow{.position = 4, .copy = true}.Write());
+  log.Append(ReceiptOf(K(S("a")), log.stamp));
+}
+
 void VectorStory(Log& log) {
   log.version = kVectorVersion;
   const auto vector = [](const char* first, const char* second) {
@@ -1569,6 +1587,7 @@ const std::vector<Story>& Stories() {
                              {"v29_fresh_ttl_meta", MetaFreshTtlStory},
                              {"v29_shared_entries", SharedEntryStory},
                              {"v29_vectors", VectorStory},
+                             {"v30_row_ids", RowIdStory},
                              {"v28_item_version", ItemVersionStory},
                              {"v18_journal", JournalStory},
                              {"v23_commits", CommitStory},

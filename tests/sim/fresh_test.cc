@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "client/internal/batch.h"
+#include "client/internal/transact.h"
 #include "node/relay.h"
 #include "partition/model/key.h"
 #include "partition/requests/read_hashes.h"
@@ -715,6 +716,99 @@ TEST_F(FreshReads, TheSettingWithATtlWaitsForAnOlderNodeThatIsDown) {
   again.mutable_create_table()->mutable_table()->set_fresh_pair(kPair);
   EXPECT_EQ(AskMeta(again).reply.code(), api::TABLE_EXISTS);
   cluster().Join(last);
+}
+
+// Saves on items without a row id, in a table without fresh reads. The counter is the draft.
+class MissingRows : public FreshReads {
+ protected:
+  void StartWithRowIds() {
+    Start(Roomy(1, /*groups=*/2));
+    Change(kSwitchOff);
+    Change("projection {}");
+    Change("write_behind { attributes: 'n' row_ids: true }");
+  }
+  static api::Request Saving(const std::string& key) { return In(kOrders, Increment(key, 1)); }
+  void Insert(const std::string& key) {
+    api::Request request = RequestOf(
+        "write { table: 'orders' project { source: 's' position: '1' drafts { names: 'n' row: 'x' "
+        "} } }");
+    api::Project& row = *request.mutable_write()->mutable_project();
+    *row.mutable_key() = Saving(key).write().update().key();
+    row.mutable_drafts()->set_values(model::EncodeItem(ItemWith({{"n", 5000}})));
+    Must(Ask(request));
+  }
+  void PassRows(const api::RelayResult& seen) {
+    api::Request pass = Passing(kOrders, seen, spaces_[kOrders]);
+    for (const auto& keyed : seen.keyed()) pass.mutable_relay()->add_only(keyed.number());
+    EXPECT_EQ(Tell(pass), api::OK);
+  }
+  model::Value Counter(const std::string& key) {
+    return *model::DecodeItem(Must(Ask(Get(kOrders, key, false))).get().item())->Find("n");
+  }
+};
+
+TEST_F(MissingRows, ASaveWaitsForItsRowAndCountsOnce) {
+  StartWithRowIds();
+  const Reading& save = BeginAndWait(AsSdkCall(Saving("new"), 1));
+  const api::RelayResult seen = Look();
+  ASSERT_EQ(seen.keyed_size(), 1);
+  EXPECT_TRUE(seen.keyed(0).request().needs_rows());
+  Pass(seen);
+  EXPECT_EQ(save.end, "WAITS") << "an answer for other barriers says nothing about the row";
+  Insert("new");
+  PassRows(seen);
+  EXPECT_EQ(Await(save).end, "OK");
+  EXPECT_EQ(End(AsSdkCall(Saving("new"), 1)), "OK");
+  EXPECT_EQ(Counter("new"), model::Value::Num(5001));
+  EXPECT_EQ(End(Getting(api::FRESH_YES)), "INVALID");
+}
+
+TEST_F(MissingRows, TheRefusalIsFinalOnlyIfTheDaemonHasLooked) {
+  StartWithRowIds();
+  EXPECT_EQ(End(Saving("none")), "NOT_READY");
+  Look();
+  const Reading& put = BeginAndWait(PutInto(kOrders, ItemWith({{"k", "none"}, {"n", 1}})));
+  const api::RelayResult seen = Look();
+  ASSERT_EQ(seen.keyed_size(), 1);
+  EXPECT_EQ(seen.keyed(0).request().keys(0).partition(),
+            Saving("none").write().update().key().partition());
+  PassRows(seen);
+  EXPECT_EQ(Await(put).end, "NO_ROW");
+}
+
+TEST_F(MissingRows, ATransactionAsksForAllItsRowsOnce) {
+  StartWithRowIds();
+  api::TransactWriteRequest transaction;
+  for (const char* key : {"p", "q", "r", "s"}) {
+    api::TransactItem& item = *transaction.add_items();
+    item.set_table(kOrders);
+    *item.mutable_update() = Saving(key).write().update();
+  }
+  for (const bool all_exist : {false, true}) {
+    std::optional<Answer> answer;
+    Look();
+    RunTransactWrite(reader_->core(), transaction, false, kPatience,
+                     [&](Answer got) { answer = std::move(got); });
+    RunFor(10 * kMoment);
+    const api::RelayResult seen = Look();
+    ASSERT_EQ(seen.keyed_size(), 1);
+    EXPECT_EQ(seen.keyed(0).request().keys_size(), all_exist ? 1 : 4);
+    for (const char* key : all_exist ? std::vector{"s"} : std::vector{"p", "q", "r"}) Insert(key);
+    PassRows(seen);
+    ASSERT_TRUE(WaitFor([&] { return answer.has_value(); }));
+    EXPECT_EQ(answer->reply.code(), all_exist ? api::OK : api::TRANSACTION_CANCELLED);
+  }
+  EXPECT_EQ(Counter("p"), model::Value::Num(5001));
+}
+
+TEST_F(MissingRows, AKeyThatOnlyWritesMayAskForItsRow) {
+  StartWithRowIds();
+  CreateKey("WRITER", "write: 'orders'");
+  Look();
+  const Reading& save = BeginAndWait(AsCaller("WRITER", Saving("new")));
+  Insert("new");
+  PassRows(Look());
+  EXPECT_EQ(Await(save).end, "OK");
 }
 
 TEST_F(FreshReads, TheSettingDoesNotWaitForAReplacedNode) {

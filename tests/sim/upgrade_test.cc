@@ -29,8 +29,9 @@ class Upgrade : public CheckedTest {
   }
 
   // Needs the newest version.
-  api::Code TryFreshReadsWithTtl() {
-    return AskMeta(Updating(kExpiringTable, "fresh_pair: 'shop'")).reply.code();
+  api::Code TryRowIds() {
+    return AskMeta(Updating(kExpiringTable, "write_behind { attributes: 'd' row_ids: true }"))
+        .reply.code();
   }
 
   // Makes the node look like a newer program by changing its calls to other nodes.
@@ -54,7 +55,7 @@ TEST_F(Upgrade, NodesAreReplacedOneByOneWhileClientsWrite) {
       const size_t node = (first + i) % cluster().size();
       RunFor(3 * kSecond);
       EXPECT_TRUE(AllHaveVersion(kOld)) << i << " nodes are new";
-      EXPECT_EQ(TryFreshReadsWithTtl(), api::UNIMPLEMENTED);
+      EXPECT_EQ(TryRowIds(), api::UNIMPLEMENTED);
       cluster().Kill(node, random.Below(2) == 0 ? Death::kProcess : Death::kPower);
       RunFor(static_cast<Micros>(random.Below(2 * kSecond)));
       cluster().UseProgram(node, kCommandVersion);
@@ -67,7 +68,7 @@ TEST_F(Upgrade, NodesAreReplacedOneByOneWhileClientsWrite) {
     }
     EXPECT_TRUE(AllHaveVersion(kCommandVersion));
     EXPECT_TRUE(Works(TryTransaction(10 * kSecond)));
-    EXPECT_EQ(TryFreshReadsWithTtl(), api::OK);
+    EXPECT_EQ(TryRowIds(), api::OK);
   });
   EXPECT_GT(while_mixed, 0) << "no transaction met groups of different versions";
 }

@@ -107,6 +107,7 @@ Error ErrorOf(const Answer& answer) {
     case api::INVALID:
     case api::TOO_LARGE:
     case api::UNIMPLEMENTED:
+    case api::NO_ROW:
       return ValidationError(message);
     case api::ACCESS_DENIED:
       return AccessDenied(message);

@@ -25,6 +25,48 @@ inline api::Table WatchedTable(uint64_t revision = 1) {
   return table;
 }
 
+inline api::Table TableWithRowIds() {
+  api::Table table = WatchedTable();
+  table.mutable_write_behind()->set_row_ids(true);
+  return table;
+}
+
+// A row for the item "a", whose source owns "n" and "ttl", and has both drafts.
+struct DraftRow {
+  uint64_t position = 0;
+  std::string row = {};  // Empty: it is deleted, if it has drafts.
+  uint64_t saved = 0;
+  model::Item columns = {};
+  bool left_out = false;
+  bool reread = false;
+  bool copy = false;
+  std::vector<std::string> added = {};
+  bool adopts = false;
+  model::Item values = {};
+  bool has_drafts = true;
+
+  command::Write Write() const {
+    command::Write write = Row{
+        .position = position,
+        .values = values,
+        .gone = has_drafts && row.empty(),
+        .owned = {"n", "ttl"}}.Write();
+    if (!has_drafts) return write;
+    api::Project::Drafts& drafts = *write.mutable_project()->mutable_drafts();
+    drafts.add_names("draft");
+    drafts.add_names("note");
+    drafts.set_row(row);
+    drafts.set_saved(saved);
+    drafts.set_values(model::EncodeItem(columns));
+    drafts.set_left_out(left_out);
+    drafts.set_reread(reread);
+    drafts.set_copy(copy);
+    drafts.mutable_added()->Assign(added.begin(), added.end());
+    drafts.set_adopts(adopts);
+    return write;
+  }
+};
+
 inline api::Table JournaledTable(uint64_t revision = 1) {
   api::Table table = TableOf(kTable, kSpace);
   table.set_revision(revision);

@@ -10,7 +10,7 @@
 namespace fastpath::sim::mix {
 namespace {
 
-constexpr uint32_t kReleasedVersions[] = {28};
+constexpr uint32_t kReleasedVersions[] = {28, 29};
 constexpr size_t kSharedHosts = 3;
 constexpr Micros kSlowPace = 8;  // Such rounds outlast the generations of sessions and answers.
 
