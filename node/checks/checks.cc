@@ -119,6 +119,10 @@ Checks::Demand Checks::DemandOf(const Replica& replica) const {
     if (damaged) demand.need = peer::ReadDigest::REPAIR;
     demand.of_learner = demand.of_learner || learns;
   }
+  // The damaged rows may go with their table, and an absent voter may return.
+  if (demand.need == peer::ReadDigest::REPAIR && replica.machine() != nullptr) {
+    absl::StrAppend(&demand.reasons, replica.machine()->tables().size(), "/", working_voters);
+  }
   if (demand.of_learner && working_voters < env_.options->replication_factor) {
     demand.need = peer::ReadDigest::REPAIR;
   }

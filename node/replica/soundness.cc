@@ -19,6 +19,15 @@ bool HasEqual(const peer::Verdict& verdict, const peer::Verdict::Member& member)
          });
 }
 
+// Whether the group's rows were ever compared. The last release may have left one replica short,
+// and its copy would then outvote the right one. A voter that is away could still tell.
+bool HasComparedRows(const peer::Verdict& verdict) {
+  const auto has_answered = [](const auto& each) { return each.has_digest() || each.unreadable(); };
+  return verdict.checked_at() != 0 || std::ranges::all_of(verdict.members(), has_answered) ||
+         std::ranges::any_of(verdict.members(),
+                             [&](const auto& each) { return HasEqual(verdict, each); });
+}
+
 }  // namespace
 
 const peer::Verdict::Member* FindMember(const peer::Verdict& verdict, raft::ReplicaId replica) {
@@ -52,7 +61,8 @@ bool Soundness::wants_rows() const {
   const peer::Verdict::Member* self = FindMember(verdict(), id_);
   if (self == nullptr || verdict().index() <= own().installed_at()) return false;
   if (env_.faults->failing() || AwaitsOperator(self->doubt())) return false;
-  return self->doubt() == api::ReplicaStatus::OVERRULED || (self->unreadable() && unreadable());
+  return self->doubt() == api::ReplicaStatus::OVERRULED ||
+         (self->unreadable() && unreadable() && HasComparedRows(verdict()));
 }
 
 peer::Condition Soundness::condition() const {

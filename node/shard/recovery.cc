@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/shard/shard.h"
 #include "partition/catalog/catalog.h"
+#include "partition/commands/command_version.h"
 #include "partition/protocol/group_id.h"
 #include "partition/state/group_state.h"
 #include "raft/codec.h"
@@ -81,6 +82,15 @@ absl::StatusOr<raft::InitialState> Join(const AppliedRow& applied, storage::Raft
   initial.hard_state.commit = std::max(initial.hard_state.commit, applied.index);
   initial.hard_state.term = std::max(initial.hard_state.term, applied.term);
   return initial;
+}
+
+// Until the group's version rises, the last release may have run on these rows since they were
+// checked. It would have left no trace of its installs. Doubts stay.
+void ForgetLastCheck(peer::StoredCheck& check) {
+  if (check.verdict().checked_at() == 0) return;
+  check.mutable_verdict()->clear_checked_at();
+  check.mutable_verdict()->clear_build();
+  check.mutable_condition()->set_unchecked(true);
 }
 
 }  // namespace
@@ -240,6 +250,9 @@ struct Shard::Recovery : std::enable_shared_from_this<Shard::Recovery> {
     start.initial = *std::move(initial);
     start.fresh = fresh;
     start.check = std::move(checks[StoredCheckKey(group)]);
+    if (start.machine != nullptr && start.machine->version() < partition::kCommandVersion) {
+      ForgetLastCheck(start.check);
+    }
     shard->StartReplica(std::move(start), std::move(slot));
     return absl::OkStatus();
   }

@@ -299,6 +299,39 @@ TEST_F(Checked, Case17_ADiskThatKeepsFailingIsNotRefilledAndLeadsNothing) {
 
 // -------------------------------------------------------------- differing rows
 
+TEST_F(Checked, ARestartBeforeTheVersionRisesIsCheckedAgain) {
+  Begin(AtVersion(partition::kCommandVersion - 1, Calm(1)));
+  RunFor(kMinute);
+  ASSERT_TRUE(StatusOf(Leader()).has_checked_age_s());
+  const size_t victim = (Leader() + 1) % 3;
+  Lose(victim);
+  EXPECT_TRUE(WaitFor([&] { return StatusOf(victim).doubt() == Status::MINORITY; }));
+  Check(cluster().IdOf(Leader()));
+  ExpectHealed(victim);
+}
+
+TEST_F(Checked, RowsThatWereNeverComparedRepairNoReplicaWhileAVoterIsAway) {
+  Begin(AtVersion(partition::kCommandVersion - 1, Calm(1)));
+  Write("other", "1");
+  RunFor(3 * kSecond);
+  const std::string row = RowOf(0, "other");
+  for (size_t node = 0; node < 3; ++node) cluster().Kill(node, Death::kProcess);
+  cluster().store(0).Lose(row);
+  Rot(1);
+  cluster().Start(0);
+  cluster().Start(1);
+  RunFor(5 * kSecond);
+  Check();
+  RunFor(kMinute);
+  ASSERT_TRUE(StatusOf(1).unreadable());
+  EXPECT_TRUE(Has(1, "other"));
+  cluster().Start(2);
+  EXPECT_TRUE(WaitFor([&] { return StatusOf(0).doubt() == Status::DISPUTED; }));
+  Check(cluster().IdOf(2));
+  ExpectHealed(1);
+  EXPECT_TRUE(Has(0, "other"));
+}
+
 TEST_F(Checked, EachGroupIsCheckedAfterItsInstallsAndThenAtIntervals) {
   Scenario scenario = Calm(1);
   scenario.configure = [](size_t, node::NodeOptions& options) {

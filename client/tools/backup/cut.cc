@@ -305,7 +305,7 @@ absl::StatusOr<api::BackupResult> PinReader::ReadFromAnyVoter(const Answer& fail
     const absl::StatusOr<api::Map> map = cluster_.LeadersMap(kPatience_us);
     if (!map.ok()) return map.status();
     const std::vector<Target> voters = VotersOf(*map, group);
-    size_t lost = 0;
+    size_t lost = 0, broken = 0;
     for (const Target& voter : voters) {
       Answer answer = cluster_.Send(request, voter, kStepTimeout_us)();
       if (answer.outcome == Outcome::kOk) {
@@ -315,7 +315,10 @@ absl::StatusOr<api::BackupResult> PinReader::ReadFromAnyVoter(const Answer& fail
       status = StatusOf(answer, trying);
       if (!MayPass(status)) return status;
       lost += absl::IsAborted(status) ? 1 : 0;
+      broken += answer.reply.code() == api::INTERNAL ? 1 : 0;
     }
+    // A resumed backup would read the same bad block, even after its table has been restored.
+    if (broken > 0 && broken == voters.size()) return absl::DataLossError(status.message());
     const bool late = cluster_.Monotonic() >= deadline;
     if (lost == voters.size() || (late && lost > 0)) {
       return absl::AbortedError(absl::StrCat("no replica of group ", group, " has the pin"));

@@ -63,6 +63,8 @@ bool NamesAGroup(std::string_view text) {
 }
 
 std::string CauseOfFailure(std::string_view text) {
+  if (text.find("cannot read rows") != std::string_view::npos)
+    return "a node cannot read some rows from its disk";
   if (NamesAGroup(text)) return "a part of the cluster is not available";
   return absl::StrReplaceAll(std::string(text), {{"transact-gets", "reading transactions"}});
 }

@@ -55,6 +55,9 @@ def a_bad_block_fails_only_its_calls(stage, name):
     for other in others:
         world.until("a get of another block succeeds", lambda: world.get(other))
     world.put(others)
+    backups = world.folder / "refused_backups"
+    assert "cannot read rows" in server.run("backup", "create", backups).stderr
+    assert "interrupted" not in server.run("backup", "list", backups).stdout, "the next backup would resume it, and fail too"
     return has_read(server, path, offset)
 
 

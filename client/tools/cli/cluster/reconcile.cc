@@ -260,6 +260,7 @@ Result<bool> AwaitRebuild(Context& context, uint32_t group, uint64_t index) {
   using Status = api::ReplicaStatus;
   auto active_at = std::chrono::steady_clock::now();
   for (auto note_at = active_at + kReconcileNote;; std::this_thread::sleep_for(kReconcilePoll)) {
+    const auto looked_at = std::chrono::steady_clock::now();  // A node that is down delays a look.
     const Result<Voters> voters = LookAtVoters(context, group);
     if (!voters.ok()) return voters.failure();
     const auto unsettled = [index](const Status& replica) {
@@ -271,7 +272,7 @@ Result<bool> AwaitRebuild(Context& context, uint32_t group, uint64_t index) {
       return replica.checking() || replica.doubt() == Status::OVERRULED;
     };
     if (AnyVoter(*voters, works)) active_at = now;
-    if (now >= active_at + kReconcilePatience) return false;
+    if (looked_at >= active_at + kReconcilePatience) return false;
     if (now < note_at) continue;
     note_at += kReconcileNote;
     PrintNote("the replicas are still being compared or rebuilt; see `cluster status`");
