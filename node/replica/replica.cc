@@ -387,7 +387,8 @@ void Replica::LoadInstalled(const raft::SnapshotMeta& meta,
   const auto loaded = [this, meta, done, failed_reads](Machine machine) {
     if (absl::IsDataLoss(machine.status()) && env_.engine->usage().failed_reads > failed_reads) {
       soundness_.FoundDamage(machine.status());
-      env_.faults->NoteRelapse();
+      if (awaits_repair_until_ != 0 && env_.clock->Monotonic() >= awaits_repair_until_)
+        env_.faults->NoteRelapse();
       env_.executor->At(env_.clock->Monotonic() + kLoadAgain_us,
                         lifetime_.Guard([this, meta, done] { LoadInstalled(meta, done); }));
       return;

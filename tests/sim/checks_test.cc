@@ -205,6 +205,17 @@ TEST_F(Checked, Case17_AnErrorThatDoesNotRepeatCostsNoSnapshot) {
   }
 }
 
+TEST_F(Checked, Case17_ADiskThatCannotLoadItsRepairKeepsFailing) {
+  Begin(Calm(1));
+  const size_t victim = (Leader() + 1) % 3;
+  cluster().store(victim).set_damage([](const std::string&) { return true; });
+  Must(Ask(Replacing(1)));
+  RunFor(30 * kSecond);
+  EXPECT_THAT(cluster().WarningsOf(victim), HasSubstr("has a disk that keeps failing"));
+  cluster().store(victim).set_damage(nullptr);
+  cluster().Restart(victim, Death::kProcess);
+}
+
 TEST_F(Checked, Case17_ReadsThatFailForAWhileOnTwoNodesNeedNoRestart) {
   Begin(Calm(1));
   const size_t sound = Leader();
@@ -324,7 +335,7 @@ TEST_F(Checked, RowsThatWereNeverComparedRepairNoReplicaWhileAVoterIsAway) {
   Check();
   RunFor(kMinute);
   ASSERT_TRUE(StatusOf(1).unreadable());
-  EXPECT_TRUE(Has(1, "other"));
+  EXPECT_EQ(RowOf(1, "other"), row);
   cluster().Start(2);
   EXPECT_TRUE(WaitFor([&] { return StatusOf(0).doubt() == Status::DISPUTED; }));
   Check(cluster().IdOf(2));

@@ -727,7 +727,11 @@ class MissingRows : public FreshReads {
     Change("projection {}");
     Change("write_behind { attributes: 'n' row_ids: true }");
   }
-  static api::Request Saving(const std::string& key) { return In(kOrders, Increment(key, 1)); }
+  static api::Request Saving(const std::string& key) {
+    api::Request save = In(kOrders, Increment(key, 1));
+    save.mutable_write()->mutable_update()->clear_return_values();
+    return save;
+  }
   void Insert(const std::string& key) {
     api::Request request = RequestOf(
         "write { table: 'orders' project { source: 's' position: '1' drafts { names: 'n' row: 'x' "
