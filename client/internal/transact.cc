@@ -201,7 +201,7 @@ class TransactWriteCall : public MultiCall<TransactWriteCall> {
   const bool has_session_;
   const bool retry_conflicts_;
   Core::Done done_;
-  int earlier_tries_;  // Whose cancellations may still be ahead.
+  int earlier_tries_;            // Whose cancellations may still be ahead.
   std::set<std::string> asked_;  // The tables whose missing rows the pair has looked for.
   int conflicts_ = 0;
   int restarts_ = 0;
