@@ -116,7 +116,7 @@ class Installer {
 
 struct EngineUsage {
   uint64_t file_bytes = 0;
-  uint64_t starved_compactions = 0;  // They found no space, and are tried again. Since the open.
+  uint64_t starved_compactions = 0;  // They found no space, or could not free it. Since the open.
   uint64_t failed_reads = 0;         // Table files: EIO or a wrong checksum, since the open.
   // Keys of blocks that a compaction or a scan could not read, and that no install or DeleteRange
   // has covered since. A range reaches to the readable keys on both sides, so it may include keys

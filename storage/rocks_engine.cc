@@ -182,7 +182,8 @@ class RocksEngine : public Engine {
   void WhenWritable(Task task) override;
   bool full() const override { return no_space_; }
   EngineUsage usage() const override {
-    return {FileBytes(), hooks_.starved->count(), RocksFiles::Of(db_.get()).failed_reads(),
+    const RocksFiles& files = RocksFiles::Of(db_.get());
+    return {FileBytes(), hooks_.starved->count() + files.failed_removals(), files.failed_reads(),
             damage_.ranges()};
   }
   void Reclaim() override {

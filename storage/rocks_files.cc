@@ -244,6 +244,7 @@ rocksdb::IOStatus RocksFiles::DeleteFile(const std::string& name, const rocksdb:
   }
   rocksdb::IOStatus status = target()->DeleteFile(name, options, context);
   if (!status.ok() && !status.IsPathNotFound() && name.ends_with(".sst")) {
+    ++failed_removals_;
     const std::lock_guard lock(mutex_);
     if (failed_removal_.ok()) failed_removal_ = status;
   }

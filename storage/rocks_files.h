@@ -98,6 +98,7 @@ class RocksFiles final : public rocksdb::FileSystemWrapper {
   // Counts a read that RocksDB itself has found damaged. Pass it the status of every read.
   void Count(const rocksdb::Status& status);
   uint64_t failed_reads() const { return failed_reads_; }
+  uint64_t failed_removals() const { return failed_removals_; }  // RocksDB only logs them.
 
   // The files that could not be opened with the database (rocks_stand_in.h).
   const std::set<std::string>& stand_ins() const { return stand_ins_; }
@@ -127,6 +128,7 @@ class RocksFiles final : public rocksdb::FileSystemWrapper {
 
   std::set<std::string> stand_ins_;  // Changes only before the database is open.
   std::atomic<uint64_t> failed_reads_ = 0;
+  std::atomic<uint64_t> failed_removals_ = 0;
   std::atomic<bool> opened_ = false;
   std::atomic<bool> in_doubt_ = false;   // The manifest on disk may differ from RocksDB's state.
   std::atomic<bool> purge_due_ = false;  // There was such a doubt since the last purge.

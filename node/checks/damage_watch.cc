@@ -64,7 +64,8 @@ void DamageWatch::Tick() {
 void DamageWatch::NoteFailures(const storage::EngineUsage& usage) {
   if (std::exchange(starved_, usage.starved_compactions) < usage.starved_compactions &&
       !env_.disk_full()) {
-    env_.failing->Failed("compaction", FailingJobs::kNoGroup, "no space", kStarvedPause_us);
+    env_.failing->Failed("compaction", FailingJobs::kNoGroup,
+                         "no space, or old files cannot be removed", kStarvedPause_us);
   }
   if (std::exchange(failed_reads_, usage.failed_reads) < usage.failed_reads &&
       usage.damaged.empty() && troubles().unreadable.empty()) {
