@@ -8,6 +8,7 @@
 #include "rocksdb/snapshot.h"
 #include "rocksdb/sst_file_reader.h"
 #include "rocksdb/sst_file_writer.h"
+#include "rocksdb/version.h"
 #include "storage/rocks_files.h"
 
 namespace fastpath::storage {
@@ -57,16 +58,19 @@ rocksdb::Status IngestOnce(rocksdb::DB* db, const std::vector<std::string>& file
 }
 
 // RocksDB reads the database to choose the level of a new file, and may meet a damaged block. It
-// takes level 0 without a read if a snapshot exists and two of the new files overlap.
-rocksdb::Status IngestIntoLevelZero(rocksdb::DB* db, std::vector<std::string> files) {
-  for (const char* suffix : {".1.sst", ".2.sst"}) {
-    files.push_back(files.front() + suffix);
+// takes level 0 without a read if a snapshot exists and two of the new files overlap. Later
+// versions put each overlapping file a level higher instead, and the files after them no lower.
+rocksdb::Status IngestIntoLevelZero(rocksdb::DB* db, const std::vector<std::string>& real) {
+  std::vector<std::string> files;
+  for (int i = ROCKSDB_MAJOR < 9 ? 2 : db->NumberLevels() + 1; i > 0; --i) {
+    files.push_back(real.front() + "." + std::to_string(i) + ".sst");
     rocksdb::SstFileWriter writer(rocksdb::EnvOptions(), db->GetOptions());
     rocksdb::Status status = writer.Open(files.back());
     if (status.ok()) status = writer.Delete({kUnusedKey, sizeof(kUnusedKey)});
     if (status.ok()) status = writer.Finish();
     if (!status.ok()) return status;
   }
+  files.insert(files.end(), real.begin(), real.end());
   const rocksdb::ManagedSnapshot snapshot(db);
   return IngestOnce(db, files);
 }

@@ -8,6 +8,7 @@
 #include "rocksdb/filter_policy.h"
 #include "rocksdb/sst_file_manager.h"
 #include "rocksdb/table.h"
+#include "rocksdb/version.h"
 #include "storage/partition_filter.h"
 #include "storage/rocks_reclaim.h"
 
@@ -38,6 +39,9 @@ rocksdb::Options RocksDbOptions(const RocksOptions& options, rocksdb::Env* env) 
   // RocksDB keeps a quarter of the jobs, and at least one, for flushes.
   out.max_background_jobs = static_cast<int>(options.compactions) + 1;
   out.max_subcompactions = options.subcompactions;
+#if ROCKSDB_MAJOR * 100 + ROCKSDB_MINOR >= 805
+  out.compaction_verify_record_count = false;  // A repair skips blocks (rocks_damage.h).
+#endif
   // There is nothing to flush: the memtable stays empty.
   out.avoid_flush_during_shutdown = true;
   out.max_open_files = -1;  // See descriptor_limit.h.

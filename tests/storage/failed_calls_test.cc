@@ -11,6 +11,7 @@
 #include <set>
 #include <string>
 
+#include "rocksdb/version.h"
 #include "storage/keys.h"
 #include "tests/storage/bad_disk.h"
 
@@ -266,7 +267,7 @@ TEST_F(FailedWriteTest, AnIngestionThatFailsLeavesNoFile) {
   ASSERT_TRUE(Open().ok());
   disk_->FailOnce(Call::kReopen, ".sst", 0, ENOSPC);
   EXPECT_TRUE(Write(NewRows('a', 5)).ok());
-  EXPECT_TRUE(disk_->Mend());
+  EXPECT_TRUE(disk_->Mend() || ROCKSDB_MAJOR > 9) << "only later versions do not reopen it";
   EXPECT_EQ(Tables().size(), 1u);
 }
 
