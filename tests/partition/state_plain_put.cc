@@ -46,6 +46,8 @@ void ExpectAgreement(const std::string& bytes) {
   session.set_sequence(put->session.sequence);
   session.set_done_below(put->session.done_below);
   session.set_not_after(put->session.not_after);
+  session.set_nonce(put->session.nonce);
+  session.set_runs_anew(put->session.runs_anew);
   if (const auto& alias = put->session.alias) session.set_alias(alias->data(), alias->size());
   EXPECT_EQ(plain.SerializeAsString(), command.SerializeAsString());
 }
