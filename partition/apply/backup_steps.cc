@@ -6,10 +6,12 @@
 
 #include "partition/apply/write.h"
 #include "partition/apply/write_behind.h"
+#include "partition/changes/drafts.h"
 #include "partition/changes/owed_row.h"
 #include "partition/commands/command_version.h"
 #include "partition/commands/limits.h"
 #include "partition/model/backup_rows.h"
+#include "partition/model/row_id.h"
 #include "partition/rows/fence.h"
 
 namespace fastpath::partition {
@@ -62,7 +64,9 @@ absl::Status EvaluateLoad(const GroupState& state, Chunk& chunk, ChunkStep& step
   const api::BackupRows& rows = step.command->load_rows().rows();
   auto cell = step.named.begin();
   for (const std::string& item : rows.items()) {
-    (*cell)->Replace(item, {step.stamp, ExpirySeconds(*step.table, item, step.stamp)});
+    const bool has_id = step.version >= kRowIdVersion && !model::RowIdOf(item).row.empty();
+    (*cell)->Replace(item, {has_id ? kUnconfirmedVersion : step.stamp,
+                            ExpirySeconds(*step.table, item, step.stamp)});
     chunk.NoteIndexWork(**cell++);
     chunk.NoteWork(item.size(), nullptr);
   }

@@ -262,7 +262,9 @@ bool Projecting::SetAttributes(const model::AttributeNames& names, bool may_go, 
     return false;
   }
   const uint64_t expiry = ExpirySeconds(table_, item, stamp_);
-  if (may_stay && there && item == cell_.Encoded() && expiry == cell_.header().expiry_seconds) {
+  const bool confirms = there && drafts_ && cell_.header().version == kUnconfirmedVersion;
+  if (may_stay && there && !confirms && item == cell_.Encoded() &&
+      expiry == cell_.header().expiry_seconds) {
     return true;
   }
   cell_.ReplaceOwned(std::move(item), {stamp_, expiry});

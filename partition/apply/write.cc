@@ -193,6 +193,10 @@ bool Execution::TakesSaves() {
 // Programs write back the items that they have read, so an old version is no error.
 bool Execution::KeepsRowId(std::string& after) {
   const std::string_view before = cell_.EncodedAt(stamp_);
+  if (!before.empty() && cell_.header().version == kUnconfirmedVersion) {
+    Refuse(outcome_, api::NO_ROW, "the item was restored, and its row has not been copied since");
+    return false;
+  }
   const std::string_view named = model::FindEncoded(after, model::kRowAttribute);
   if (!named.empty() && named != model::FindEncoded(before, model::kRowAttribute)) {
     Refuse(outcome_, api::INVALID,

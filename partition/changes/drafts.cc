@@ -148,6 +148,16 @@ class DraftChoice {
     after_.values = model::WithRowId(held_, id_);
   }
 
+  // Nobody has saved the drafts that will overwrite them, so SQL's values may be the newer ones.
+  void EndColumns() {
+    std::string columns = WithValues({}, drafts_.values(), Differing(names_));
+    if (columns.empty()) return;
+    api::Owed::Ended& ended = *after_.owes->add_ended();
+    ended.set_row(id_.row);
+    ended.set_by_copy(true);
+    ended.set_values(std::move(columns));
+  }
+
   void Adopt() {
     after_.needs_reread = drafts_.left_out();
     if (!drafts_.left_out()) {
@@ -156,6 +166,7 @@ class DraftChoice {
       if (pending_ || !Differing(names_).empty()) {
         id_.saved = NextSaved(id_.saved, stamp_);
         OweAgain(names_);
+        if (!pending_) EndColumns();
       }
     }
     after_.values = model::WithRowId(held_, id_);

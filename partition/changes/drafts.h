@@ -31,6 +31,9 @@ struct DraftsAfter {
 // Requires a valid row with `drafts`, whose names are sorted.
 DraftsAfter DecideDrafts(const api::Project& row, const DraftsBefore& before, uint64_t stamp);
 
+// The item version of a restored item with an id, until a projected row reaches it.
+inline constexpr uint64_t kUnconfirmedVersion = 1;
+
 // The version of the save that follows `saved`.
 inline uint64_t NextSaved(uint64_t saved, uint64_t stamp) { return std::max(stamp, saved + 1); }
 

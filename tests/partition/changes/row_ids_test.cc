@@ -323,6 +323,32 @@ TEST_F(RowIds, AnAdoptedItemThatEqualsItsRowOwesNothing) {
   EXPECT_EQ(Id().saved, 0u);
 }
 
+TEST_F(RowIds, AnAdoptionEndsTheColumnsThatNoSaveReplaces) {
+  PutWithoutId("old", /*pending=*/false);
+  for (int copy = 0; copy < 2; ++copy) {
+    Send({.row = "x", .columns = Text("by SQL"), .copy = true, .adopts = true});
+    EXPECT_EQ(State(), "x old, owes old, ended by SQL");
+  }
+}
+
+TEST_F(RowIds, ARestoredItemTakesNoWritesUntilItsRowHasCome) {
+  Insert("x", "backed up");
+  table_.set_restoring("backup");
+  Revise();
+  command::Command load;
+  load.mutable_load_rows()->set_space(table_.space());
+  load.mutable_load_rows()->mutable_rows()->add_items(model::WithRowId(
+      model::EncodeItem(I({{"pk", S("a")}, {"draft", S("backed up")}})), {"x", 0}));
+  group_.log.Append(load);
+  EXPECT_EQ(group_.replica->Apply(group_.log).code(), api::OK);
+  table_.clear_restoring();
+  Revise();
+  EXPECT_EQ(Save("early"), api::NO_ROW);
+  EXPECT_EQ(group_.Run(UpdateOf(S("a"), Set("other", S("early")))).code(), api::NO_ROW);
+  Send({.row = "x", .columns = Text("backed up"), .copy = true});
+  EXPECT_EQ(Save("later"), api::OK);
+}
+
 TEST_F(RowIds, OtherwiseAnItemWithoutAnIdIsAnotherRows) {
   PutWithoutId("old", /*pending=*/false);
   EXPECT_EQ(group_.Run(SeedOf(model::kSeedAnyVersion, I({{"note", S("n")}}))).code(), api::STALE);
