@@ -11,13 +11,14 @@ CREATE TABLE near (id int PRIMARY KEY, n int); INSERT INTO near VALUES (1, 0);
 CREATE TABLE owners (id int PRIMARY KEY, n int); INSERT INTO owners VALUES (1, 0);
 CREATE TABLE owned (id int PRIMARY KEY, owner int, n int); CREATE INDEX ON owned (owner);
 INSERT INTO owned SELECT i, 1, 0 FROM generate_series(1, {rows}) i;
-CREATE TABLE seeded (id int PRIMARY KEY, n int, draft text);
-INSERT INTO seeded SELECT i, 0, 'text' FROM generate_series(1, 500) i;
-CREATE TABLE unmapped (n int); ANALYZE near, owners, owned, seeded"""
+CREATE TABLE drafted (id int PRIMARY KEY, n int, draft text,
+  row_id uuid NOT NULL DEFAULT gen_random_uuid(), draft_version bigint NOT NULL DEFAULT 0);
+INSERT INTO drafted SELECT i, 0, 'text' FROM generate_series(1, 500) i;
+CREATE TABLE unmapped (n int); ANALYZE near, owners, owned, drafted"""
 MAPPINGS = {
     "near": 'query = "SELECT a.id, a.n FROM public.near a"',
     "wide": 'query = "SELECT a.id, a.n, b.n AS m FROM public.owned a JOIN public.owners b ON b.id = a.owner"',
-    "seeded": 'from = "public.seeded"\nwrite_behind = { draft = "draft" }\nseed_drafts = true',
+    "drafted": 'from = "public.drafted"\nwrite_behind = { draft = "draft" }',
 }
 WAIT_LIMIT_MS = 5000
 
@@ -100,9 +101,9 @@ def main() -> None:
     own.settle()
     measure(f"changes of {options.rows} items each", other.repeating("wide", "UPDATE owners SET n = n + 1"))
     own.settle()
-    subprocess.run([options.fastpath, "--endpoints", options.endpoints, "table", "update", "seeded", "--read-units", "50",
+    subprocess.run([options.fastpath, "--endpoints", options.endpoints, "table", "update", "drafted", "--read-units", "50",
                     "--write-units", "50", "--enforce", "on"], check=True, stdout=subprocess.DEVNULL)
-    measure("seeds of 500 rows, with 50 read units", other.repeating("seeded", "UPDATE seeded SET n = n + 1"))
+    measure("changes of 500 rows with drafts, with 50 write units", other.repeating("drafted", "UPDATE drafted SET n = n + 1"))
 
 
 if __name__ == "__main__":

@@ -106,7 +106,8 @@ class RepositoryApplication : public Application {
   }
   hybrid::Saved Publish(uint64_t id) override {
     return OrFail(Next().Publish({kDocuments, id}, client::MakeItem({{"state", "published"}}),
-                                 hybrid::kAnyVersion, {.copy = {{"body", "draft"}}}));
+                                 hybrid::kAnyVersion,
+                                 {.copy = {{"body", "draft"}}, .draft_tag = hybrid::kNewestDraft}));
   }
 
  private:

@@ -33,12 +33,12 @@ from = "public.notes"
 key = {{ id = "{{id}}" }}
 write_behind = {{ saves = "saves" }}
 protect = false
-seed_drafts = false
 """
 TABLES = """
 CREATE TABLE customers (id integer PRIMARY KEY, n integer NOT NULL, name text);
 INSERT INTO customers SELECT id, 1, md5(id::text) FROM generate_series(0, {rows} - 1) id;
-CREATE TABLE notes (id integer PRIMARY KEY, title text, saves integer);
+CREATE TABLE notes (id integer PRIMARY KEY, title text, saves integer,
+  row_id uuid NOT NULL DEFAULT gen_random_uuid(), draft_version bigint NOT NULL DEFAULT 0);
 INSERT INTO notes SELECT id, 'a note' FROM generate_series(0, 99) id;
 SELECT pg_create_physical_replication_slot('standby');
 """

@@ -130,7 +130,6 @@ class Everything(unittest.TestCase):
         mixed = dict(zip(regions, self.shuffled((1, 2))))
         newest = int(re.search(r"command version (\d+)", subprocess.check_output([BIN / "fastpathd", "--version"], text=True))[1])
         steps = [(faults.upgraded_node, region, place) for region in regions for place in self.shuffled(range(3))]
-        steps.insert(self.dice.randrange(len(steps) + 1), (faults.upgraded_pair,))
         for region in regions:
             region.programs = BIN  # The runbook begins with the new command line.
         for step in steps:
@@ -141,6 +140,7 @@ class Everything(unittest.TestCase):
                     self.begin_split(region)
                     self.suffer((faults.killed_node, region, self.dice.randrange(3)), (self.dice.choice(self.outside),))
         eventually("all nodes use today's command version", lambda: min(self.command_versions()) == newest)
+        self.suffer((faults.upgraded_pair,))  # Its drafts need that version.
 
     def command_versions(self):
         return [int(re.search(r"^fastpath_command_version\S* (\d+)", region.ask("/metrics", place=place)[1], re.M)[1])

@@ -94,6 +94,7 @@ def killed_pair(world):
 
 @contextlib.contextmanager
 def upgraded_pair(world):
+    eventually("no copy is under way", lambda: world.pair.run("status").stdout.count(" live ") == 3, interval_s=0.3)
     assert world.pair.end() == 0
     world.pair.programs = BIN
     yield nobody

@@ -206,7 +206,8 @@ class Drafts(Workload):
     table = "notes"
 
     def set_up(self):
-        self.world.postgres.run("CREATE TABLE notes (id text PRIMARY KEY, step int);"
+        self.world.postgres.run("CREATE TABLE notes (id text PRIMARY KEY, step int, row_id uuid NOT NULL DEFAULT gen_random_uuid(),"
+                                "draft_version bigint NOT NULL DEFAULT 0);"
                                 f"INSERT INTO notes SELECT unnest(ARRAY{self.keys})")
         self.states = [{key: {} for key in self.keys}]
 

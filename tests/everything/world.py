@@ -40,8 +40,6 @@ key = {{ id = "{{id}}" }}
 write_behind = {{ step = "step" }}
 protect = true
 fresh = true
-seed_drafts = true
-delete_ends_drafts = true
 """
 
 
@@ -89,7 +87,7 @@ class Sdk:
             for item in page["Items"]:
                 key = item.pop("id")["S"]
                 assert key not in found, f"{request} returned {key} twice"
-                found[key] = {name: int(value["N"]) for name, value in item.items()}
+                found[key] = {name: int(value["N"]) for name, value in pair.without_ids(item).items()}
             if "LastEvaluatedKey" not in page:
                 return found
             request["ExclusiveStartKey"] = page["LastEvaluatedKey"]
@@ -151,7 +149,7 @@ class World:
             lines = self.postgres.run(f"SELECT item FROM fastpath_sql.{workload.table}").splitlines()
         except AssertionError:
             lines = []
-        items = {item.pop("id"): item for item in map(json.loads, lines)}
+        items = {item.pop("id"): pair.without_ids(item) for item in map(json.loads, lines)}
         assert sum(item.get("balance", 0) for item in items.values()) == 0, f"SQL shows a torn transaction: {items}"
         return {"the SQL copy": items}
 

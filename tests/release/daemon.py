@@ -67,19 +67,16 @@ def adopt_facts(node, postgres):
         node.fastpath("item", "update", "fastpath_pair", "--key", json.dumps(key), *change)
 
 
-def adopt(node, postgres, unstreamed=""):
+def adopt(node, postgres):
     """Makes the new server stand for the recorded one, whose files are too large to keep.
 
     Only the server's id, the position of its slot and the ids of its catalogue change in the state. The server's log
-    and transaction ids are moved past the recorded ones. The SQL `unstreamed` runs after that, but the slot does not show it.
+    is moved past the recorded one.
     """
     state = state_of(node)
     confirmed = state[SLOT]["confirmed"]["S"]
     while postgres.run(f"SELECT pg_switch_wal() > '{confirmed}'") != "t":
         postgres.run("SELECT pg_logical_emit_message(true, '', '')")
-    for known in state[SLOT].get("known_before", {"M": {}})["M"].values():
-        postgres.run(f"DO $$ BEGIN WHILE pg_current_xact_id() < '{known['N']}' LOOP COMMIT; END LOOP; END $$")
-    postgres.run(unstreamed)
     position = postgres.run(f"SELECT lsn FROM pg_create_logical_replication_slot('{SLOT}', 'pgoutput')")
     system = postgres.run("SELECT system_identifier FROM pg_control_system()")
     node.fastpath("item", "update", "fastpath_pair", "--key", json.dumps(SLOT), "--if-exists",
@@ -95,7 +92,7 @@ class Daemon:
     def __init__(self, release, node, postgres, key=""):
         below = node.data.parent
         self.program, self.config, self.log = node.programs / "fastpath-pair", below / "pair.toml", below / "pair.log"
-        self.port = free_ports(1)
+        self.port, self.postgres = free_ports(1), postgres
         self.environment = {name: value for name, value in os.environ.items() if not name.startswith("FASTPATH_")}
         for name, secret in (("pair.key", key), ("pair.password", "not needed")):
             (below / name).touch(0o600)
@@ -106,13 +103,19 @@ class Daemon:
         self.config.write_text(text, encoding="utf-8")
 
     def take_upgrade_step(self):
-        """Turns off each setting that `check` asks for, as UPGRADING.md says."""
-        text = self.config.read_text(encoding="utf-8")
+        """Adds the row ids, and turns off each setting that `check` asks for, as UPGRADING.md says.
+
+        Returns whether the file had settings that are gone.
+        """
+        text, gone = re.subn(r"(seed_drafts|delete_ends_drafts) = false\n", "", self.config.read_text(encoding="utf-8"))
+        self.config.write_text(text, encoding="utf-8")
+        self.postgres.run(self.run("row-ids").stdout.replace("ADD COLUMN", "ADD COLUMN IF NOT EXISTS"))
         for names, lines in re.findall(r"mappings? ((?:\w+, )*\w+) .*:\n((?: +\w+ = \w+  #.*\n)+)", self.run("check").stdout):
             added = "".join(f"{line.split()[0]} = false\n" for line in lines.splitlines())
             for name in names.split(", "):
                 text = text.replace(f'name = "{name}"\n', f'name = "{name}"\n{added}', 1)
         self.config.write_text(text, encoding="utf-8")
+        return gone > 0
 
     def start(self):
         self.take_upgrade_step()

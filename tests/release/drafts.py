@@ -1,9 +1,9 @@
-"""A killed node and a dump of PostgreSQL, from a pair with default settings that was killed during a blind repair.
+"""A killed node and a dump of PostgreSQL, from a pair with default settings that was killed during a repair.
 
 `letters` is live. It has a pending, a held and an ended draft. `memos` has left the publication for a moment, in which Bob's row took
 the key of Ann's. Its repair has begun, but has copied no row. Its drafts are written, pending, or differ from their columns.
 
-Today's daemon must finish the repair, and copy no letter again. No row or item may get another row's draft, and no pending
+Today's daemon must finish the repair. No row or item may get another row's draft, and no pending
 draft may be lost.
 """
 
@@ -11,13 +11,13 @@ import json
 import pathlib
 import shutil
 
-from daemon import Daemon, adopt, dump_postgres, harness, start_postgres
+from daemon import SLOT, Daemon, adopt, dump_postgres, harness, start_postgres, state_of
 from node import Node, eventually
 from recorded import json_lines
 from unsigned import Json, start_node
 
 TABLES = ("letters", "memos")
-SCHEMA = "".join(f"CREATE TABLE {table} (id bigint PRIMARY KEY, author text, body text);\n" for table in TABLES)
+SCHEMA = "".join(f"CREATE TABLE {table} (id bigint PRIMARY KEY, author text, body text, {harness.ID_COLUMNS});\n" for table in TABLES)
 PAIR_FILE = """[postgres]
 url = "host=127.0.0.1 port=$postgres_port dbname=postgres user=pair"
 slot = "shop"
@@ -33,24 +33,20 @@ key = {{ id = "{{id}}" }}
 write_behind = {{ body = "body" }}
 """ for table in TABLES)
 REUSE = "DELETE FROM {0} WHERE id = {1}; INSERT INTO {0} VALUES ({1}, 'bob', 'new');"
-# The daemon tells by their transaction ids which rows were written during the gap. The dump's one transaction makes all rows older.
-AS_IF_UNMOVED = "UPDATE memos SET author = author WHERE author = 'bob'"
 
 
 def outcome(node: Node, postgres: harness.Postgres, daemon: Daemon) -> Json:
     """Lets the daemon finish its work. Returns the rows, which must equal the items, and the drafts that no row has got."""
-    def kept(kind: str) -> list[str]:
-        return sorted(f"{each['table']} {each['key']['id']['N']}: {each['values']['body']['S']}"
-                      for each in json_lines(daemon.do("owed", f"--{kind}")))
-
     with daemon:
         daemon.catch_up()
         daemon.do("owed", "--wait")
         for table in TABLES:
             items = sorted(json_lines(node.fastpath("export", "--quiet", table, "-")), key=lambda item: item["id"])
-            assert items == json.loads(postgres.run(f"SELECT json_agg(t ORDER BY id) FROM {table} t")), items
+            rows = f"SELECT id, author, body, row_id AS fastpath_row, draft_version AS fastpath_saved FROM {table}"
+            assert items == json.loads(postgres.run(f"SELECT json_agg(t ORDER BY id) FROM ({rows}) t")), items
         return {**{table: postgres.run(f"SELECT id, author, body FROM {table} ORDER BY id").splitlines() for table in TABLES},
-                "held": kept("held"), "ended": kept("ended"), "copied": daemon.metric("rows_copied_total")}
+                "ended": sorted(f"{each['table']} {each['key']['id']['N']}: {each['values']['body']['S']}"
+                                for each in json_lines(daemon.do("owed", "--ended")))}
 
 
 def kill_amid_repair(node: Node, postgres: harness.Postgres, daemon: Daemon) -> None:
@@ -60,7 +56,6 @@ def kill_amid_repair(node: Node, postgres: harness.Postgres, daemon: Daemon) -> 
     postgres.run("".join(f"INSERT INTO {table} SELECT n, 'ann', 'old' FROM generate_series(1, 5) n;" for table in TABLES))
     with daemon:
         daemon.catch_up()
-        eventually("the daemon knows the rows", lambda: "known_before" in node.fastpath("item", "get", "fastpath_pair", "--key", '"shop"'))
         for table, key in (("letters", 1), ("memos", 1), ("memos", 3), ("memos", 5)):
             save(table, key, "written")
         daemon.do("owed", "--wait")
@@ -73,7 +68,7 @@ def kill_amid_repair(node: Node, postgres: harness.Postgres, daemon: Daemon) -> 
     postgres.run("BEGIN; SELECT pg_current_xact_id(); PREPARE TRANSACTION 'delays copies'")
     daemon.start()
     eventually("the repair begins", lambda: daemon.metric("mappings_repairing") == 1)
-    eventually("the letters' drafts are listed", lambda: all(daemon.do("owed", kind, "letters") for kind in ("--held", "--ended")))
+    eventually("the letters' drafts are listed", lambda: len(daemon.do("owed", "--ended", "letters").splitlines()) == 2)
     daemon.do("wait", "--mapping", "letters")
     assert daemon.metric("rows_copied_total") == 0, "record again: the repair has copied rows"
     daemon.process.kill()
@@ -101,13 +96,27 @@ def record(programs: pathlib.Path, data: pathlib.Path) -> Json:
     return {"outcome": expected}
 
 
+def mappings_digest(node: Node) -> str:
+    return state_of(node)[f"{SLOT}/definition"]["mappings"]["M"]["text"]["S"].split()[-1]
+
+
+def with_row_ids(recorded: Json) -> Json:
+    """0.6 had two lists. Its repair also proved that memo 2 was an old row, which a copy of the row's id cannot."""
+    if "held" not in recorded:
+        return recorded
+    return {"letters": recorded["letters"], "memos": [row.replace("pending", "old") for row in recorded["memos"]],
+            "ended": sorted([*recorded["held"], *recorded["ended"], "memos 2: pending"])}
+
+
 def check(programs: pathlib.Path, data: pathlib.Path, expected: Json, clock: dict[str, str]) -> None:
     """The daemon's times come from PostgreSQL, so the clock stays as it is."""
     node = start_node(programs, shutil.move(data / "node", data.with_name("node")))
     with start_postgres(data, data.parent) as postgres:
         postgres.run(f"BEGIN; {(data / 'postgres.sql').read_text(encoding='utf-8')} COMMIT")
         postgres.run("UPDATE fastpath_pair.ended SET ended_at = now()")  # An ended draft is listed for seven days.
-        adopt(node, postgres, AS_IF_UNMOVED)
+        adopt(node, postgres)
+        digest = mappings_digest(node)
         found = outcome(node, postgres, Daemon(data, node, postgres))
-        assert found == expected["outcome"], found
+        assert found == with_row_ids(expected["outcome"]), found
+        assert mappings_digest(node) == digest, "the same file counts as an edit"
     node.kill()

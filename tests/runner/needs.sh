@@ -105,7 +105,8 @@ offer_last_release() {
 
 # build_released: builds the last release's programs, if a chosen suite runs them.
 build_released() {
-  [[ ! ${suites[*]} =~ mixed_[12]_|everything|fault_operations|fault_held_version|bench_year|node_pods|cluster_erase ]] || offer_last_release
+  local users='mixed_[12]_|everything|fault_operations|fault_held_version|bench_year|node_pods|cluster_erase|release_running'
+  [[ ! ${suites[*]} =~ $users ]] || offer_last_release
   [[ -z ${FASTPATH_LAST_RELEASE:-} ]] ||
     export FASTPATH_OLD_SERVER=${FASTPATH_OLD_SERVER:-$FASTPATH_LAST_RELEASE/fastpathd}
 }

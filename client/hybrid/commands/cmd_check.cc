@@ -17,6 +17,7 @@
 #include "client/hybrid/setup/admission.h"
 #include "client/hybrid/setup/check.h"
 #include "client/hybrid/setup/check_claims.h"
+#include "client/hybrid/setup/id_migration.h"
 #include "client/hybrid/setup/shared_tables.h"
 #include "client/hybrid/sql/check_sql.h"
 #include "client/hybrid/state/left_columns.h"
@@ -192,6 +193,12 @@ absl::StatusOr<Readiness> CheckMappings(CheckCommand& command) {
   if (absl::Status drafts = CheckDrafts(*postgres, command.options.mappings, *readiness);
       !drafts.ok()) {
     return drafts;
+  }
+  for (const Mapping& mapping : command.options.mappings) {
+    if (!mapping.has_drafts()) continue;
+    const auto migration = ReadIdMigration(*postgres, mapping, command.options.pair.publication);
+    for (const std::string& note : migration.value_or(IdMigration()).Notes(/*batches=*/true))
+      readiness->notes.push_back("for the row ids of mapping " + mapping.name + ", " + note);
   }
   if (!command.file) return readiness;
   const absl::Status asked = CheckFastpath(*postgres, *command.file, command.config, *readiness);

@@ -68,21 +68,16 @@ absl::Status DropPublication(Postgres& postgres, const std::string& name) {
 }
 
 absl::Status UnguardDrafts(Postgres& postgres, const PairConfig& config) {
-  const auto found = FindGuardChanges(postgres, nullptr, {.postgres = config.postgres});
+  const auto found = FindStrayGuards(postgres, config.postgres.slot, {});
   if (!found.ok()) return found.status();
-  std::set<std::string> names;
-  for (const Mapping& mapping : config.mappings) names.insert(mapping.name);
-  for (const GuardChange& guard : *found) names.insert(guard.mapping);
-  for (const GuardChange& guard : *found) {
-    if (guard.owner.empty()) continue;
-    names.erase(guard.mapping);
-    Say(absl::StrCat("SQL cannot change the drafts' columns until ", guard.owner, " runs: ",
-                     Guards(postgres, config.postgres.slot, guard.mapping, kWritersLimit)
-                         .SqlToUnguardDrafts(guard.table)));
-  }
-  for (const std::string& name : names) {
-    Guards guards(postgres, config.postgres.slot, name, kWritersLimit);
-    if (absl::Status status = guards.Remove(Guard::kDrafts); !status.ok()) return status;
+  for (const StrayGuard& guard : *found) {
+    if (!guard.owner.empty()) {
+      Say(absl::StrCat("SQL cannot change the drafts' columns until ", guard.owner,
+                       " runs: ", guard.Sql()));
+    } else if (absl::Status status = RemoveStrayGuard(postgres, guard, kWritersLimit);
+               !status.ok()) {
+      return status;
+    }
   }
   return absl::OkStatus();
 }
@@ -234,7 +229,7 @@ void AddDrop(CLI::App& app, Exit& exit) {
       "drop", "Leave PostgreSQL: drop the pair's replication slot and publication");
   AddConfigOption(*added, command->config);
   added->add_flag("--forget", command->forget,
-                  "Also delete saved positions, mappings, notes of rows set aside, and held and "
+                  "Also delete saved positions, mappings, notes of rows set aside, and "
                   "ended drafts; items stay");
   added
       ->add_flag("--slot-only", command->slot_only,

@@ -32,18 +32,17 @@ absl::Status RemoveCopiesOfKeys(const EraseCommand& command, const PairConfig& c
       {.url = config.postgres.url, .password_file = config.postgres.password_file});
   if (!postgres.ok()) return postgres.status();
   for (const ErasedKey& key : keys) {
-    if (command.force) break;
-    if (absl::Status right = CheckKeyOfRow(*postgres, client, key); !right.ok()) return right;
-    if (absl::Status gone = AwaitDeleted(client, key); !gone.ok()) return gone;
+    absl::Status status =
+        command.force ? AwaitListed(client, key) : CheckKeyOfRow(*postgres, client, key);
+    if (status.ok() && !command.force) status = AwaitDeleted(client, key);
+    if (!status.ok()) return status;
   }
-  const absl::StatusOr<uint64_t> ended = DeleteKeptOf(*postgres, Kept::kEnded, keys);
+  const absl::StatusOr<uint64_t> ended = DeleteEndedOf(*postgres, keys);
   if (!ended.ok()) return ended.status();
-  const absl::StatusOr<uint64_t> held = DeleteKeptOf(*postgres, Kept::kHeld, keys);
-  if (!held.ok()) return held.status();
   const absl::StatusOr<uint64_t> snapshots = DeleteSnapshotsOf(client, keys);
   if (!snapshots.ok()) return snapshots.status();
-  PrintTextLine(stdout, absl::StrCat("removed ended drafts: ", *ended, ", held drafts: ", *held,
-                                     ", snapshots: ", *snapshots));
+  PrintTextLine(stdout,
+                absl::StrCat("removed ended drafts: ", *ended, ", snapshots: ", *snapshots));
   return absl::OkStatus();
 }
 
@@ -95,7 +94,7 @@ void AddErase(CLI::App& app, Exit& exit) {
   const auto command = std::make_shared<EraseCommand>();
   CLI::App* const added = app.add_subcommand(
       "erase",
-      "Remove the ended and held drafts and the snapshots of deleted rows, and then all deleted "
+      "Remove the ended drafts and the snapshots of deleted rows, and then all deleted "
       "values from the nodes' files");
   AddConfigOption(*added, command->config);
   added

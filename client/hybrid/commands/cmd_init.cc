@@ -99,6 +99,10 @@ Exit AddToFile(InitCommand& command) {
   return AppendMappings(command.add_to, text, (text.ends_with('\n') ? "" : "\n") + more);
 }
 
+constexpr char kDraftsHint[] =
+    "\n# For autosaves, give a mapping a line such as write_behind = { draft = \"draft_body\" }."
+    "\n# `fastpath-pair row-ids` then prints the migration that its table needs.\n";
+
 Exit RunInit(InitCommand& command) {
   if (!command.add_to.empty()) return AddToFile(command);
   if (command.server.url().empty()) {
@@ -123,7 +127,8 @@ Exit RunInit(InitCommand& command) {
   const absl::StatusOr<TypeTable> types = ReadTypes(*postgres);
   if (!types.ok()) return Refused(types.status());
   std::vector<std::string> warnings;
-  const std::string text = head + WriteMappings(*tables, *types, &warnings, command.fresh);
+  const std::string text =
+      head + kDraftsHint + WriteMappings(*tables, *types, &warnings, command.fresh);
   PrintText(stdout, text);
   for (const std::string& line : warnings) PrintTextLine(stderr, line);
   return kOk;

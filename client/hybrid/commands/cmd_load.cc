@@ -11,7 +11,6 @@
 #include "client/hybrid/commands/commands.h"
 #include "client/hybrid/rows/choices.h"
 #include "client/hybrid/setup/load.h"
-#include "client/hybrid/write_behind/seeder.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -42,9 +41,7 @@ Exit RunLoad(const LoadCommand& command) {
   if (!client.ok()) return Refused(client.status());
   if (const absl::Status chosen = CheckChosen(*client, *config); !chosen.ok())
     return Refused(chosen);
-  Loader loader(*config, *std::move(client), [&](client::Client& connected) {
-    return std::make_unique<Seeder>(*config, connected);
-  });
+  Loader loader(*config, *std::move(client));
   for (const Mapping& mapping : *mappings) {
     const absl::StatusOr<Loaded> loaded =
         loader.Load(mapping, [&mapping](const Loaded& so_far) { Tell(mapping.name, so_far); });

@@ -19,18 +19,15 @@
 #include "client/hybrid/state/records.h"
 #include "client/hybrid/workers/worker.h"
 #include "client/hybrid/write_behind/backlog.h"
-#include "client/hybrid/write_behind/draft_gate.h"
 #include "client/hybrid/write_behind/end_drafts.h"
 #include "client/hybrid/write_behind/ended_table.h"
-#include "client/hybrid/write_behind/slot_deletions.h"
 #include "client/hybrid/write_behind/table_feed.h"
+#include "client/hybrid/write_behind/write_drafts.h"
 #include "partition/model/json.h"
 #include "partition/protocol/map.h"
 
 namespace fastpath::hybrid {
 namespace {
-
-constexpr std::chrono::seconds kOwedAwaitsDaemon{5};
 
 struct OwedCommand {
   std::string config;
@@ -41,7 +38,7 @@ struct OwedCommand {
   bool write = false;
   bool discard = false;
   bool ended = false;
-  bool held = false;
+  bool force = false;
   std::vector<uint64_t> ids;
   std::vector<std::string> attributes;
   uint32_t timeout_s = 60;
@@ -79,15 +76,15 @@ std::string BacklogLine(const std::string& table, const Backlog& backlog, bool j
   return out.Name("fullness").Raw(absl::StrCat(backlog.fullest)).EndObject().Take();
 }
 
-absl::Status WriteOwedOnce(client::Client& client, const PairConfig& config,
-                           const std::string& table, DraftGate& gate) {
+absl::Status WriteOwedNow(client::Client& client, const PairConfig& config,
+                          const std::string& table) {
+  spdlog::set_level(spdlog::level::off);  // The report has the refused rows.
   const client::Result<api::Map> map = client.ClusterMap().Wait();
   if (!map.ok()) return ToStatus(map.failure(), "list the groups");
   OwedMetrics metrics;
   FeedLinks links{client,
                   metrics,
                   {.url = config.postgres.url, .password_file = config.postgres.password_file}};
-  links.gate = &gate;
   TableFeed feed(links, table, config.mappings);
   absl::Status failure;
   for (FeedPass pass(api::ReadOwedRequest::ALL, DataGroupsOf(*map)); !pass.done();) {
@@ -97,27 +94,23 @@ absl::Status WriteOwedOnce(client::Client& client, const PairConfig& config,
   return failure;
 }
 
-absl::Status WriteOwedNow(client::Client& client, const PairConfig& config,
-                          const std::string& table) {
-  spdlog::set_level(spdlog::level::off);  // The report has the refused rows.
-  Records records(client, config.postgres.slot);
-  const auto until = std::chrono::steady_clock::now() + kOwedAwaitsDaemon;
-  for (;; SleepFor(kSlice)) {
-    SlotDeletions slot(records, config, table);
-    DraftGate gate(client,
-                   {.url = config.postgres.url, .password_file = config.postgres.password_file},
-                   slot.deletions(), [&] { slot.ReadOn(); });
-    absl::Status status = WriteOwedOnce(client, config, table, gate);
-    if (!status.ok() || gate.refusals() == 0) return status;
-    if (std::chrono::steady_clock::now() < until && !records.ReadActive().value_or("").empty())
-      continue;
-    PrintError(absl::StrCat(
-        "some drafts of ", table,
-        " wait for `fastpath-pair run`, since their rows may have been deleted and inserted again, "
-        "or migrated",
-        slot.failure().ok() ? "" : ": ", slot.failure().message()));
-    return status;
+// Otherwise the items would keep these drafts, and owe them again at their rows' next changes.
+absl::Status ResetItems(client::Client& client, const PairConfig& config,
+                        const client::OwedPage& page) {
+  for (const Mapping& mapping : config.mappings) {
+    if (!mapping.has_drafts() || mapping.into != page.rows.front().key.table) continue;
+    absl::StatusOr<Postgres> postgres = Postgres::Connect(
+        {.url = config.postgres.url, .password_file = config.postgres.password_file});
+    if (!postgres.ok()) return postgres.status();
+    const absl::StatusOr<EntityTable> table = EntityTable::Read(*postgres, client, mapping);
+    absl::Status status = table.status();
+    for (const client::OwedRow& row : page.rows) {
+      if (status.ok() && !row.row.empty() && table->KeyTexts(row.key).ok())
+        status = OvertakeDraft(*postgres, *table, row);
+    }
+    if (!status.ok()) return status;
   }
+  return absl::OkStatus();
 }
 
 absl::Status DiscardPrinted(client::Client& client, const PairConfig& config,
@@ -130,7 +123,8 @@ absl::Status DiscardPrinted(client::Client& client, const PairConfig& config,
   for (const client::OwedRow& row : page.rows) receipts.push_back({row.key, row.version, ""});
   const client::Result<client::Nothing> settled =
       SendReceipts(client, std::move(receipts), config.fastpath.deadline);
-  return settled.ok() ? absl::OkStatus() : ToStatus(settled.failure(), "discard rows");
+  if (!settled.ok()) return ToStatus(settled.failure(), "discard rows");
+  return ResetItems(client, config, page);
 }
 
 absl::StatusOr<Backlog> ServeOwed(const OwedCommand& command, client::Client& client,
@@ -154,14 +148,12 @@ absl::StatusOr<Backlog> ServeOwed(const OwedCommand& command, client::Client& cl
 }
 
 Exit RunOwed(const OwedCommand& command) {
-  const bool kept = command.held || command.ended;
-  if (kept && command.write && (command.ids.empty() || command.discard)) {
-    PrintError(absl::StrCat(command.held ? "--held" : "--ended",
-                            " --write needs --id, and excludes --discard"));
+  if (command.ended && command.write && (command.ids.empty() || command.discard)) {
+    PrintError("--ended --write needs --id, and excludes --discard");
     return kUsage;
   }
-  if (!kept && !(command.ids.empty() && command.attributes.empty())) {
-    PrintError("--id and --only need --held or --ended");
+  if (!command.ended && (!command.ids.empty() || !command.attributes.empty() || command.force)) {
+    PrintError("--id, --only and --force need --ended");
     return kUsage;
   }
   Exit exit = kOk;
@@ -175,10 +167,10 @@ Exit RunOwed(const OwedCommand& command) {
     if (absl::Status own = CheckMayApply(*client, *config, command.config); !own.ok())
       return Refused(own);
   }
-  if (kept) {
-    const absl::Status status = ServeKept(*client, *config, *chosen,
-                                          {command.held ? Kept::kHeld : Kept::kEnded, command.write,
-                                           command.discard, command.ids, command.attributes});
+  if (command.ended) {
+    const absl::Status status =
+        ServeKept(*client, *config, *chosen,
+                  {command.write, command.discard, command.force, command.ids, command.attributes});
     return status.ok() ? kOk : Refused(status);
   }
   const absl::StatusOr<std::vector<api::Table>> tables = TablesThatMayOwe(*client, *chosen);
@@ -225,22 +217,18 @@ void AddOwed(CLI::App& app, Exit& exit) {
       ->needs(named)
       ->excludes(all);
   added
-      ->add_flag(
-          "--ended", command->ended,
-          "Print as JSON the drafts that a DELETE or a repair has ended in the last seven days; "
-          "--write then saves those of --id again, unless their items have newer saves")
+      ->add_flag("--ended,--held", command->ended,
+                 "Print as JSON the drafts that have ended with their rows; --write and --discard "
+                 "then apply to these, and take them from the list")
       ->excludes("--all", "--wait");
-  added
-      ->add_flag("--held", command->held,
-                 "Print as JSON the drafts that may be those of a deleted row; --write and "
-                 "--discard then apply to these")
-      ->excludes("--all", "--wait", "--ended");
-  added->add_option("--id", command->ids, "Only these held or ended drafts")
+  added->add_flag("--force", command->force, "Write ended drafts also over newer saves")
+      ->needs("--write");
+  added->add_option("--id", command->ids, "Only these ended drafts")
       ->delimiter(',')
       ->allow_extra_args(false);
   added
       ->add_option("--only", command->attributes,
-                   "Write only these attributes; the others of a held draft are discarded")
+                   "Write only these attributes; the others of an ended draft are discarded")
       ->delimiter(',')
       ->allow_extra_args(false)
       ->needs("--write");

@@ -81,12 +81,12 @@ bool VerifyDrafts(const VerifyOptions& options, Records& records, const Mapping&
 
 // Returns whether no draft is held.
 bool VerifyNoneHeld(const VerifyOptions& options, const std::vector<Mapping>& mappings) {
-  if (std::ranges::none_of(mappings, &Mapping::EndsDrafts)) return true;
+  if (!HasDrafts(mappings)) return true;
   absl::StatusOr<Postgres> postgres = Postgres::Connect(options.postgres);
-  const absl::StatusOr<uint64_t> held =
-      postgres.ok() ? CountHeld(*postgres, mappings) : postgres.status();
-  if (held.ok() && *held == 0) return true;
-  PrintTextLine(stderr, "note: " + (held.ok() ? HeldWarning(*held) : Words(held.status())));
+  const absl::StatusOr<EndedCounts> ended =
+      postgres.ok() ? CountEnded(*postgres, mappings) : postgres.status();
+  if (ended.ok() && ended->held == 0) return true;
+  PrintTextLine(stderr, "note: " + (ended.ok() ? HeldWarning(ended->held) : Words(ended.status())));
   return false;
 }
 

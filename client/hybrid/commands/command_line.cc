@@ -32,6 +32,7 @@ int RunCommandLine(int argc, char** argv, const char* version) {
   AddCheck(app, exit);
   AddInit(app, exit);
   AddSchema(app, exit);
+  AddRowIds(app, exit);
   AddLoad(app, exit);
   AddRun(app, exit);
   AddStatus(app, exit);

@@ -22,6 +22,7 @@ enum Exit : int {
 void AddCheck(CLI::App& app, Exit& exit);
 void AddInit(CLI::App& app, Exit& exit);
 void AddSchema(CLI::App& app, Exit& exit);
+void AddRowIds(CLI::App& app, Exit& exit);
 void AddLoad(CLI::App& app, Exit& exit);
 void AddRun(CLI::App& app, Exit& exit);
 void AddBackfill(CLI::App& app, Exit& exit);

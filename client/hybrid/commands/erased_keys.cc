@@ -61,44 +61,26 @@ absl::StatusOr<std::vector<std::string>> TextsOfKey(const api::Table& table,
   return std::vector{KeyValueText(list->list()[0]), KeyValueText(list->list()[1])};
 }
 
-// Nothing: the draft is from a time at which the table had another key.
-absl::StatusOr<std::optional<client::Key>> KeyOfKept(const Mapping& mapping,
-                                                     const KeptDraft& draft) {
-  const client::Result<client::Item> item = client::FromJson(draft.key, model::Dialect::kTyped);
-  if (!item.ok()) {
-    return absl::DataLossError(
-        absl::StrCat("row ", draft.id, " of fastpath_pair.ended has a damaged key"));
-  }
-  const client::Value* const first = item->Find(mapping.key.front().attribute);
-  const client::Value* const last = item->Find(mapping.key.back().attribute);
-  if (first == nullptr || last == nullptr || item->size() != mapping.key.size())
-    return std::optional<client::Key>();
-  client::Key key(mapping.into, *first);
-  if (mapping.key.size() == 2) key.sort = *last;
-  return std::optional(key);
-}
-
 // A key as texts, because its type may have changed since a draft was kept.
 std::pair<std::string, std::string> KeyAsTexts(const client::Key& key) {
   return {KeyValueText(key.partition), key.sort ? KeyValueText(*key.sort) : ""};
 }
 
-absl::StatusOr<uint64_t> DeleteKeptInTable(Postgres& postgres, Kept kept, const Mapping& mapping,
-                                           const std::vector<ErasedKey>& keys) {
+absl::StatusOr<uint64_t> DeleteEndedInTable(Postgres& postgres, const Mapping& mapping,
+                                            const std::vector<ErasedKey>& keys) {
   std::set<std::pair<std::string, std::string>> chosen;
   for (const ErasedKey& each : keys) {
     if (each.key.table == mapping.into) chosen.insert(KeyAsTexts(each.key));
   }
   for (uint64_t deleted = 0, after = 0;;) {
-    const auto page = ReadKept(postgres, kept, mapping.into, {}, after);
+    const auto page = ReadEnded(postgres, mapping.into, {}, after);
     if (!page.ok()) return page.status();
     if (page->empty()) return deleted;
     after = page->back().id;
-    for (const KeptDraft& draft : *page) {
-      const absl::StatusOr<std::optional<client::Key>> key = KeyOfKept(mapping, draft);
-      if (!key.ok()) return key.status();
-      if (!key->has_value() || !chosen.contains(KeyAsTexts(**key))) continue;
-      if (absl::Status status = DeleteKept(postgres, draft.id); !status.ok()) return status;
+    for (const EndedEntry& draft : *page) {
+      const std::optional<client::Key> key = KeyOfEnded(mapping, draft);
+      if (!key || !chosen.contains(KeyAsTexts(*key))) continue;
+      if (absl::Status status = DeleteEnded(postgres, draft.id); !status.ok()) return status;
       ++deleted;
     }
   }
@@ -180,6 +162,19 @@ absl::Status CheckKeyOfRow(Postgres& postgres, client::Client& client, const Era
       "mapping's `key`, and a UUID in small letters");
 }
 
+absl::Status AwaitListed(client::Client& client, const ErasedKey& key) {
+  for (const auto until = std::chrono::steady_clock::now() + kAwaitsDeletion;; SleepFor(kSlice)) {
+    const auto owed = client.GetOwed(key.key).Wait();
+    if (!owed.ok()) return ToStatus(owed.failure(), "read the pending drafts of " + key.text);
+    if (!*owed || (*owed)->ended.empty()) return absl::OkStatus();
+    if (std::chrono::steady_clock::now() < until) continue;
+    return absl::FailedPreconditionError(
+        key.text +
+        " still has ended drafts in Fastpath, so nothing was erased. Run "
+        "`fastpath-pair owed --write`");
+  }
+}
+
 absl::Status AwaitDeleted(client::Client& client, const ErasedKey& key) {
   for (const auto until = std::chrono::steady_clock::now() + kAwaitsDeletion;; SleepFor(kSlice)) {
     const auto got = client.Get(key.key).Wait();
@@ -197,13 +192,12 @@ absl::Status AwaitDeleted(client::Client& client, const ErasedKey& key) {
   }
 }
 
-absl::StatusOr<uint64_t> DeleteKeptOf(Postgres& postgres, Kept kept,
-                                      const std::vector<ErasedKey>& keys) {
+absl::StatusOr<uint64_t> DeleteEndedOf(Postgres& postgres, const std::vector<ErasedKey>& keys) {
   std::set<std::string> tables;
   uint64_t deleted = 0;
   for (const ErasedKey& each : keys) {
     if (!tables.insert(each.key.table).second) continue;
-    const absl::StatusOr<uint64_t> more = DeleteKeptInTable(postgres, kept, *each.mapping, keys);
+    const absl::StatusOr<uint64_t> more = DeleteEndedInTable(postgres, *each.mapping, keys);
     if (!more.ok()) return more;
     deleted += *more;
   }

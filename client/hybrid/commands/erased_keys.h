@@ -30,10 +30,11 @@ absl::Status CheckKeyOfRow(Postgres& postgres, client::Client& client, const Era
 // Fails if the key still has an item or pending drafts after a few seconds. Otherwise the daemon
 // has ended or held all drafts of its deleted row.
 absl::Status AwaitDeleted(client::Client& client, const ErasedKey& key);
+// The same for a key that may keep its item: its ended drafts have to be in PostgreSQL's list.
+absl::Status AwaitListed(client::Client& client, const ErasedKey& key);
 
 // These two return the number that they have deleted.
-absl::StatusOr<uint64_t> DeleteKeptOf(Postgres& postgres, Kept kept,
-                                      const std::vector<ErasedKey>& keys);
+absl::StatusOr<uint64_t> DeleteEndedOf(Postgres& postgres, const std::vector<ErasedKey>& keys);
 absl::StatusOr<uint64_t> DeleteSnapshotsOf(client::Client& client,
                                            const std::vector<ErasedKey>& keys);
 

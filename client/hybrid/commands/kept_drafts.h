@@ -1,5 +1,4 @@
-// `fastpath-pair owed --held` and `--ended`: prints, writes or discards the drafts that PostgreSQL
-// keeps beside their rows.
+// `fastpath-pair owed --ended`: prints, writes or discards the ended drafts.
 //
 // Threads: one; the call blocks.
 #pragma once
@@ -16,9 +15,9 @@
 namespace fastpath::hybrid {
 
 struct KeptChoice {
-  Kept kept = Kept::kHeld;
   bool write = false;
   bool discard = false;
+  bool force = false;                   // It also writes over newer saves.
   std::vector<uint64_t> ids;            // Empty: all.
   std::vector<std::string> attributes;  // Only these are written. Empty: all.
 };

@@ -33,17 +33,6 @@ std::optional<client::Value> AskedPart(const std::string& encoded, api::KeyType 
   return fits ? std::optional(*std::move(value)) : std::nullopt;
 }
 
-// Nothing: no item of the table can have this key.
-std::optional<client::Key> AskedKey(const api::Table& table, const api::Key& asked, bool whole) {
-  const std::optional<client::Value> partition =
-      AskedPart(asked.partition(), table.partition_key().type(), model::kPartitionKeyLimitBytes);
-  if (!partition) return std::nullopt;
-  client::Key key(table.name(), *partition);
-  if (whole || table.sort_key().name().empty()) return key;
-  key.sort = AskedPart(asked.sort(), table.sort_key().type(), model::kSortKeyLimitBytes);
-  return key.sort ? std::optional(std::move(key)) : std::nullopt;
-}
-
 absl::Status NotFilled(const OpenCopy& copy, const absl::Status& why) {
   return absl::UnavailableError(absl::StrCat(
       "mapping ", copy.mapping().name, " is being copied", copy.sweep ? " again" : "", ", and ",
@@ -53,6 +42,16 @@ absl::Status NotFilled(const OpenCopy& copy, const absl::Status& why) {
 }
 
 }  // namespace
+
+std::optional<client::Key> AskedKey(const api::Table& table, const api::Key& asked, bool whole) {
+  const std::optional<client::Value> partition =
+      AskedPart(asked.partition(), table.partition_key().type(), model::kPartitionKeyLimitBytes);
+  if (!partition) return std::nullopt;
+  client::Key key(table.name(), *partition);
+  if (whole || table.sort_key().name().empty()) return key;
+  key.sort = AskedPart(asked.sort(), table.sort_key().type(), model::kSortKeyLimitBytes);
+  return key.sort ? std::optional(std::move(key)) : std::nullopt;
+}
 
 void AskedKeys::Ask(const std::string& table, const api::BarrierRequest& request, Done done) {
   const auto asker = std::make_shared<Asker>();

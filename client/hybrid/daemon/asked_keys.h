@@ -25,6 +25,9 @@
 
 namespace fastpath::hybrid {
 
+// Nothing: no item of the table can have this key. With `whole`, only its partition counts.
+std::optional<client::Key> AskedKey(const api::Table& table, const api::Key& asked, bool whole);
+
 class AskedKeys {
  public:
   using Clock = std::chrono::steady_clock;

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "client/hybrid/daemon/seeded_drafts.h"
+#include "client/hybrid/daemon/parked_drafts.h"
 #include "client/hybrid/join/source.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/postgres/times.h"
@@ -51,7 +51,6 @@ std::string After(const Postgres& postgres, const SourceTable& table,
 
 struct Backfill::Session {
   std::stop_token stop;
-  SeedCause cause;
   std::optional<Postgres> postgres;
   std::optional<GiveWay> give_way;
   SourceTable table;
@@ -133,6 +132,8 @@ void Backfill::Do(std::vector<Mappings::Job> jobs, const std::stop_token& stop) 
   if (job.copied) return SweepAndEnd(jobs);
   absl::Status status;
   while (status.ok() && !job.copied) status = Copy(job, job.copied);
+  if (status.ok() && job.record.drafts.may_be_parked)
+    status = ListParkedDrafts(client_, options_.postgres, job.binding->mapping.mapping(), stop);
   if (status.ok() && job.record.sweep && !mappings_.PutOffSweep(job)) return SweepAndEnd(jobs);
   if (status.ok() && !job.record.sweep) {
     status = DropNotes(projector_, job.name(), {options_.generation, job.record.begun, 0}, stop);
@@ -151,8 +152,6 @@ void Backfill::SweepAndEnd(const std::vector<Mappings::Job>& jobs) {
       End(job, status.ok() ? Finish(job) : status);
     };
     tasks.push_back({job.binding, *job.record.sweep, job.record.prefixes, done});
-    if (job.record.doubts_drafts)
-      tasks.back().cause.doubted = ReplaceableDrafts(job.binding->mapping.mapping(), job.record);
   }
   SweepTogether(records_, projector_, tasks, counters_, jobs.front().stop);
 }
@@ -239,16 +238,11 @@ absl::Status Backfill::Copy(Mappings::Job& job, bool& finished) {
   Session session;
   session.stop = job.stop;
   const Mapping mapping = job.binding->mapping.mapping();  // Open replaces the binding.
-  if (mapping.EndsDrafts() && job.record.doubts_drafts)
-    session.cause.doubted = ReplaceableDrafts(mapping, job.record);
   absl::Status status = Open(job, session);
-  // A copy writes row by row. Ahead of the stream, it would show parts of transactions, or a
-  // new row with the drafts of a deleted one.
-  if (status.ok() && (mapping.atomic || mapping.EndsDrafts()))
+  // A copy writes row by row. Ahead of the stream, it would show parts of transactions. It would
+  // also adopt the items of deleted rows, and list their drafts as if a DELETE had been missed.
+  if (status.ok() && (mapping.atomic || mapping.has_drafts()))
     status = AwaitStream(job.name(), session, session.position.commit);
-  // Only an unfinished record says which drafts the skipped commits may replace.
-  if (status.ok() && mapping.EndsDrafts())
-    status = AwaitStream(job.name(), session, job.record.shape_at);
   if (status.ok()) status = CopyPages(job, session);
   if (!status.ok() && session.give_way && session.give_way->gave_way()) {
     spdlog::info("backfill_gives_way mapping={}", job.name());
@@ -320,14 +314,10 @@ absl::Status Backfill::CopyPage(Session& session, Page& page) {
 }
 
 CopyRows Backfill::RowsOf(const Session& session, const Page& page) {
-  return {projector_,
-          session.binding,
-          session.position,
-          session.stop,
+  return {projector_, session.binding, session.position, session.stop,
           [too_old = page.too_old](Projector::End end) {
             if (end == Projector::End::kTooOld) *too_old = true;
-          },
-          session.cause};
+          }};
 }
 
 // The mapping's query has failed for a row of this page.

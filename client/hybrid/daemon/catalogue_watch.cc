@@ -32,6 +32,7 @@ enum WatchedKind : uint8_t {
   kWatchedQueryObjects,
   kWatchedTextSearch,
   kWatchedCasts,
+  kWatchedTriggers,
   kWatchedKinds,
 };
 
@@ -55,6 +56,7 @@ constexpr std::array<const char*, kWatchedKinds> kWatchedRows = {
     // These two arrays have only the lowest OID that counts.
     "@pg_ts_config_map WHERE mapcfg >= (?::@oid[])[1] UNION ALL SELECT xmin FROM @pg_ts_dict",
     "@pg_cast WHERE oid >= (?::@oid[])[1]",
+    "@pg_trigger WHERE tgrelid = ANY (?)",
 };
 
 // The elements of each kind's array, as SQL writes them in an array's text.
@@ -85,6 +87,8 @@ void WatchFamily(const Family& family, WatchedKeys& keys) {
   keys[kWatchedSchemas].insert(NameInArray(family.table().schema));
   if (const Family::Entry& entry = family.entry; NumberOf<uint32_t>(entry.id) != 0)
     keys[entry.listed ? kWatchedEntries : kWatchedSchemaEntries].insert(OidOfFact(entry.id));
+  for (const Family::Guard& guard : family.guards)
+    keys[kWatchedTriggers].insert(absl::StrCat(guard.member));
   if (family.is_partition) keys[kWatchedAncestors].insert(table);
   for (const Family::Attribute& attribute : family.columns) WatchTypeOf(attribute, keys);
 }

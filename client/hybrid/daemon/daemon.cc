@@ -23,12 +23,14 @@
 #include "client/hybrid/daemon/held_watch.h"
 #include "client/hybrid/daemon/leftovers.h"
 #include "client/hybrid/daemon/mappings.h"
+#include "client/hybrid/daemon/missing_rows.h"
 #include "client/hybrid/daemon/mode_keeper.h"
 #include "client/hybrid/daemon/monitor.h"
 #include "client/hybrid/daemon/refills.h"
 #include "client/hybrid/daemon/status_page.h"
 #include "client/hybrid/daemon/wait_flush.h"
 #include "client/hybrid/daemon/wait_watch.h"
+#include "client/hybrid/modes/draft_guards.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/postgres/times.h"
 #include "client/hybrid/projector/bulletin.h"
@@ -42,6 +44,7 @@
 #include "client/hybrid/sql/copier.h"
 #include "client/hybrid/workers/stop.h"
 #include "client/hybrid/write_behind/consolidator.h"
+#include "client/hybrid/write_behind/ended_table.h"
 #include "partition/protocol/backoff.h"
 
 namespace fastpath::hybrid {
@@ -131,10 +134,9 @@ Daemon::Daemon(DaemonOptions options, client::Client client, SqlCopier& copier,
       waiting_(counters_, NamesOf(options_.config.mappings), options_.history_holds),
       client_(std::move(client)),
       records_(*client_, options_.config.postgres.slot),
-      rereader_(postgres_),
-      seeder_(options_.config, *client_, &counters_),
+      rereader_(postgres_, std::bind_front(&WaitRoom::LookedAhead, &waiting_)),
       births_(*client_, options_.config.postgres.slot, counters_.notices),
-      projector_(*client_, records_, rereader_, counters_, &seeder_),
+      projector_(*client_, records_, rereader_, counters_, &births_),
       rounds_(postgres_, options_.config.postgres.slot, *client_, waiting_, asked_, projector_,
               counters_),
       admission_(records_, options_.config, options_.file, stop, options_.rollback_after_s),
@@ -151,7 +153,6 @@ Daemon::~Daemon() {
   admission_.Leave();
   projector_.Close();
   rereader_.Stop();
-  seeder_.Stop();
   births_.Stop();
   client_.reset();
 }
@@ -203,7 +204,6 @@ bool Daemon::TakeChangedFile() {
   options_.config = *std::move(config);
   spdlog::info("file_taken file={} mappings={}", options_.file, options_.config.mappings.size());
   waiting_.SetMappings(NamesOf(options_.config.mappings));
-  seeder_.Use(options_.config.mappings);
   rounds_.Use(options_.config.mappings);
   copier_.Use(options_.config.sql);
   fitness_.Use(options_.config);
@@ -214,8 +214,8 @@ bool Daemon::TakeChangedFile() {
 void Daemon::StartConsolidator() {
   consolidator_.reset();
   consolidator_ = std::make_unique<Consolidator>(
-      options_.config, *client_, owed_, counters_.deletions,
-      [this] { return claimed_ && holder_->held(); }, &counters_.notices);
+      options_.config, *client_, owed_, [this] { return claimed_ && holder_->held(); },
+      &counters_.notices);
 }
 
 // Ok: try again.
@@ -241,7 +241,10 @@ absl::Status Daemon::OnBroken(const absl::Status& status) {
 absl::StatusOr<std::string> Daemon::WhyUnchosen(const PairConfig& config) {
   const absl::StatusOr<Choices> open = OpenChoices(*client_, postgres_, config);
   if (!open.ok()) return open.status();
-  return open->empty() ? "" : open->front().Summary();
+  if (!open->empty()) return open->front().Summary();
+  if (absl::Status ready = CheckReadyForRowIds(*client_, postgres_, config); !ready.ok())
+    return ready;
+  return std::string();
 }
 
 // Another daemon may have changed the pair since a standby has started.
@@ -249,10 +252,16 @@ absl::StatusOr<Admission::Verdict> Daemon::AskAdmission(bool claim) {
   if (claim || !chosen_) {
     const absl::StatusOr<Choices> open = OpenChoices(*client_, postgres_, options_.config);
     if (!open.ok()) return open.status();
-    chosen_ = open->empty();
-    if (!chosen_ && !followed_) return RefusalOf(*open);
-    if (!chosen_)
-      return Admission::Verdict{false, "does not take over: " + open->front().Summary()};
+    const absl::Status ready = open->empty()
+                                   ? CheckReadyForRowIds(*client_, postgres_, options_.config)
+                                   : RefusalOf(*open);
+    chosen_ = ready.ok();
+    if (!chosen_ && (!followed_ || (open->empty() && !absl::IsFailedPrecondition(ready))))
+      return ready;
+    if (!chosen_) {
+      return Admission::Verdict{
+          false, "does not take over: " + (open->empty() ? Words(ready) : open->front().Summary())};
+    }
   }
   return claim ? admission_.Claim() : admission_.Look();
 }
@@ -338,7 +347,7 @@ absl::StatusOr<Start> Daemon::Prepare(Mappings& mappings) {
   const absl::StatusOr<bool> new_pair = CheckServer(*postgres);
   if (!new_pair.ok()) return new_pair.status();
   absl::Status status = mappings.Publish(*new_pair);
-  if (status.ok() && HasDrafts(options_.config.mappings)) status = kVersionsTable.Ensure(*postgres);
+  if (status.ok() && HasDrafts(options_.config.mappings)) status = PrepareForDrafts(*postgres);
   if (!status.ok()) return status;
   const absl::StatusOr<std::optional<PairRecord>> record = records_.TakePair(holder_->token());
   if (!record.ok()) return record.status();
@@ -366,8 +375,7 @@ absl::StatusOr<Start> Daemon::Prepare(Mappings& mappings) {
     status = SavePairCluster(records_, cluster->id, holder_->token());
   if (!status.ok()) return status;
   set_back_ = false;
-  status = start->other_history ? mappings.Begin(now, *new_pair, now.generation, PairRecord())
-                                : mappings.Begin(now, *new_pair, (*record)->generation, **record);
+  status = mappings.Begin(now, *new_pair);
   if (!status.ok()) return status;
   return start;
 }
@@ -383,11 +391,9 @@ absl::Status Daemon::Follow() {
   const absl::StatusOr<Modes> modes = ReadModes(*client_, records_.pair());
   if (!modes.ok()) return modes.status();
   Mappings mappings(config, *modes, postgres_, *client_, records_, waiting_, counters_);
-  absl::StatusOr<Names> guarded = NoteGuarded(records_, config.mappings);
-  if (!guarded.ok()) return guarded.status();
   const absl::StatusOr<Start> start = Prepare(mappings);
   if (!start.ok()) return start.status();
-  const GuardKeeper guards(postgres_, config, *std::move(guarded), records_, counters_.notices);
+  const GuardKeeper guards(postgres_, config, counters_.notices);
   if (absl::Status status = RewriteOldNotes(records_, config.mappings); !status.ok()) return status;
   projector_.DropAll();  // This stream and its copies repeat the open changes of the last one.
   if (absl::Status status = projector_.Open(); !status.ok()) return status;
@@ -419,18 +425,22 @@ absl::Status Daemon::Follow() {
                                 config.postgres.publication,
                                 &waiting_};
   const Backfill backfill(copying, *client_, mappings, projector_, records_, counters_);
-  const bool fresh = std::ranges::any_of(config.mappings, &Mapping::fresh);
+  const bool barriers = std::ranges::any_of(config.mappings, &Mapping::HasBarriers);
   std::optional<Fills> fills;
-  if (fresh) fills.emplace(copying, mappings, projector_, records_, counters_, asked_);
+  if (barriers) fills.emplace(copying, mappings, projector_, records_, counters_, asked_);
   const auto open = std::make_shared<StreamKeys>(std::bind_front(&WaitRoom::Recheck, &waiting_));
   JoinReader joins(postgres_, projector_, counters_, open,
                    std::bind_front(&WaitRoom::LookedAhead, &waiting_));
   const BackgroundVerifier verifier(postgres_, config, *modes, *client_, records_, counters_);
-  const Refills refills(postgres_, *client_, records_.pair(), mappings, projector_, generation);
-  const Leftovers leftovers(mappings, projector_, records_, counters_);
-  const HeldWatch held(postgres_, config.mappings, counters_);
+  Refills refills(postgres_, *client_, records_.pair(), mappings, projector_, generation);
+  std::optional<MissingRows> missing;
+  if (HasDrafts(config.mappings))
+    rounds_.UseMissingRows(&missing.emplace(postgres_, *client_, mappings, projector_, refills));
+  const absl::Cleanup unuse = [this] { rounds_.UseMissingRows(nullptr); };
+  const Leftovers leftovers(mappings, records_);
+  const HeldWatch held(postgres_, config.mappings, owed_, counters_);
   Follower follower({postgres_, config.postgres.slot, config.postgres.publication, *start,
-                     holder_->token(), end_of_stream.token(), &waiting_, fresh, open, &births_},
+                     holder_->token(), end_of_stream.token(), &waiting_, barriers, open, &births_},
                     mappings, projector_, joins, records_, counters_);
   absl::Status status = follower.Run();
   if (!status.ok()) NoteBrokenStream(counters_, NowUs());

@@ -32,7 +32,6 @@
 #include "client/hybrid/state/records.h"
 #include "client/hybrid/workers/worker.h"
 #include "client/hybrid/write_behind/owed_metrics.h"
-#include "client/hybrid/write_behind/seeder.h"
 
 namespace fastpath::hybrid {
 
@@ -65,7 +64,8 @@ class Daemon {
   absl::Status WaitForLease();
   // Asks Admission, unless the file has open choices. Before the first stream these are an error.
   absl::StatusOr<Admission::Verdict> AskAdmission(bool claim);
-  absl::StatusOr<std::string> WhyUnchosen(const PairConfig& config);  // "": it has no open choice.
+  // "": it has no open choice. FailedPrecondition: its drafts cannot get row ids yet.
+  absl::StatusOr<std::string> WhyUnchosen(const PairConfig& config);
   // Seeks the lease or gives it up, as the verdict says.
   absl::Status Obey(const absl::StatusOr<Admission::Verdict>& verdict);
   // Prepares everything, then follows the stream until something breaks.
@@ -91,7 +91,6 @@ class Daemon {
   std::optional<client::Client> client_;
   Records records_;
   Rereader rereader_;
-  Seeder seeder_;
   BirthNotes births_;
   Projector projector_;
   Rounds rounds_;

@@ -18,9 +18,6 @@ namespace {
 constexpr uint64_t kFillRowsPerSecond = 2000;
 constexpr std::chrono::milliseconds kFillBurst{500};
 constexpr size_t kFillWritesLimit = 2000;  // Above it, no further batch begins.
-constexpr char kAbsenceUnsure[] =
-    "with seed_drafts, no row counts as absent until a scan of the table has ended";
-
 // Returns the keys of the partition's items. OutOfRange: there are too many.
 absl::StatusOr<std::vector<client::Key>> KeysInPartition(client::Client& client,
                                                          const api::Table& table,
@@ -90,7 +87,6 @@ Fills::Fills(const BackfillOptions& options, Mappings& mappings, Projector& proj
       counters_(counters),
       asked_(asked),
       snapshots_(options, mappings, projector, records, counters, asked),
-      floors_(records, projector, counters),
       throttle_(kFillRowsPerSecond, kFillBurst),
       worker_([this](const std::stop_token& stop) { Run(stop); }) {}
 
@@ -152,25 +148,13 @@ absl::StatusOr<std::vector<client::Projection>> Fills::FindDeletions(const FillS
     }
   }
   if (absent.empty() || part.sweep == nullptr) return std::vector<client::Projection>();
-  const bool unguarded = part.copy->mapping().Seeds() && !floors_.Ask(part.copy);
-  if (batch.partition && unguarded) return absl::FailedPreconditionError(kAbsenceUnsure);
   if (batch.partition) {
     auto all = KeysInPartition(client_, part.copy->table, absent.front().partition);
     if (!all.ok()) return all.status();
     absent = *std::move(all);
     std::erase_if(absent, has_row);
   }
-  auto deletions = SweepKeys(client_, part.sweep, std::move(absent));
-  if (!deletions.ok() || !unguarded) return deletions;
-  // Without a floor, only a new fence keeps a deposed daemon from writing the row again.
-  for (const client::Projection& row : *deletions) {
-    if (row.position != Position{}.Encode()) present.insert(KeyBytes(row.key));
-  }
-  for (size_t i = 0; i < batch.keys.size(); ++i) {
-    if (!has_row(batch.keys[i]))
-      fetched.outcomes[i].Update(absl::FailedPreconditionError(kAbsenceUnsure));
-  }
-  return deletions;
+  return SweepKeys(client_, part.sweep, std::move(absent));
 }
 
 std::vector<Aside> Fills::FindNotesOfAbsentRows(const FillSnapshot& snapshot, const Batch& batch,
@@ -211,7 +195,7 @@ void Fills::Write(const FillSnapshot& snapshot, const Batch& batch, FetchedRows 
     writes->EndOne(end);
   };
   const OpenCopy& copy = *snapshot.parts.at(batch.copy->number).copy;
-  const CopyRows rows{projector_, copy.binding, snapshot.kept->position, stop, done, copy.cause};
+  const CopyRows rows{projector_, copy.binding, snapshot.kept->position, stop, done};
   size_t all_bytes = 0;
   for (Row& row : fetched.rows) {
     // Readers wait, so rows pass the copy's queue unless their items take much memory.
@@ -222,8 +206,7 @@ void Fills::Write(const FillSnapshot& snapshot, const Batch& batch, FetchedRows 
         large ? rows.Submit(std::move(row)) : rows.SubmitNow(std::move(row));
     if (!status.ok()) done(Projector::End::kTooOld);
   }
-  for (client::Projection& row : deletions)
-    projector_.Submit({{.row = std::move(row), .cause = copy.cause}}, done);
+  for (client::Projection& row : deletions) projector_.Submit({{.row = std::move(row)}}, done);
   for (Aside& note : notes) {
     ++note.position.ordinal;  // A note that is written meanwhile stays.
     projector_.Forget(note.mapping, {note.row}, note.position, done);

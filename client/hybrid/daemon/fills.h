@@ -11,7 +11,6 @@
 #include <vector>
 
 #include "client/hybrid/daemon/asked_keys.h"
-#include "client/hybrid/daemon/early_floors.h"
 #include "client/hybrid/daemon/fill_snapshots.h"
 #include "client/hybrid/projector/fetch_rows.h"
 
@@ -45,7 +44,6 @@ class Fills {
   Counters& counters_;
   AskedKeys& asked_;
   FillSnapshots snapshots_;
-  EarlyFloors floors_;
   Throttle throttle_;
   const std::shared_ptr<std::atomic<size_t>> writing_ = std::make_shared<std::atomic<size_t>>(0);
   Worker worker_;

@@ -49,12 +49,19 @@ bool SameItem(const client::Key& a, const client::Key& b) {
 size_t SizeOf(const client::Projection& row) {
   model::Item key;
   key.Set("", row.key.partition);
-  return model::ItemSizeBytes(row.values) + model::ItemSizeBytes(key);
+  return model::ItemSizeBytes(row.values) + model::ItemSizeBytes(key) +
+         (row.drafts ? model::ItemSizeBytes(row.drafts->values) : 0);
+}
+
+// A changed key gives two items.
+bool IsNewRow(const RowChange& change, const std::vector<client::Projection>& rows) {
+  return change.kind == RowChange::Kind::kInsert || rows.size() == 2;
 }
 
 size_t MemoryOf(const Change& change) {
   const size_t size = SizeOf(change.row);  // Its request has a copy, and so has a partial row.
   return kChangeBytes + sizeof(std::string) * change.row.owned.size() +
+         (change.row.drafts ? MemoryOfItem(change.row.drafts->values) : 0) +
          MemoryOfItem(change.row.values) + size * (change.partial == nullptr ? 1 : 2);
 }
 
@@ -95,7 +102,7 @@ absl::Status Follower::Run() {
   Sender sender;
   absl::StatusOr<Stream> stream =
       Stream::Start(options_.postgres, options_.slot, options_.publication,
-                    options_.serves_fresh_reads ? &sender : nullptr);
+                    options_.serves_barriers ? &sender : nullptr);
   if (!stream.ok()) return stream.status();
   spdlog::info("follows_stream slot={} generation={}", options_.slot,
                options_.start.record.generation);
@@ -107,16 +114,14 @@ absl::Status Follower::Run() {
   acknowledged_->waiting = options_.waiting;
   acknowledged_->proved = history_.proved();
   options_.waiting->Open(std::move(sender), std::bind_front(&JoinReader::Hurry, &joins_),
-                         {options_.serves_fresh_reads ? options_.open_keys : nullptr,
+                         {options_.serves_barriers ? options_.open_keys : nullptr,
                           std::bind_front(&JoinReader::Ask, &joins_)});
   mappings_.NoteEarlierSearches();
   HoldBackForAbsent();
-  counters_.deletions.Rewind(mappings_.absent());
   begun_ = ended_at_ = Clock::now();
   absl::Status status = Follow(*stream);
   if (absl::IsCancelled(status)) status = Finish();
   counters_.streaming = false;
-  counters_.deletions.Rewind();
   {
     std::lock_guard lock(acknowledged_->mutex);
     acknowledged_->waiting = nullptr;
@@ -264,7 +269,7 @@ absl::Status Follower::Finish() {
 Projector::Done Follower::Sent(const std::string& mapping, size_t bytes, int64_t since_us,
                                const client::Key* key) {
   Projector::Done done = AddToBacklog(mapping, bytes, since_us);
-  if (!options_.serves_fresh_reads) return done;
+  if (!options_.serves_barriers) return done;
   const OpenKeys::Mark mark = options_.open_keys->Open(
       mapping, begin_.commit, key == nullptr ? std::nullopt : std::optional(HashesOfItem(*key)));
   return [open = options_.open_keys, mapping, mark,
@@ -298,7 +303,6 @@ absl::Status Follower::OnKeepalive(const Keepalive& keepalive) {
   {
     std::lock_guard lock(acknowledged_->mutex);
     acknowledged_->progress.Keepalive(keepalive.end);
-    counters_.deletions.Reach(acknowledged_->progress.received());
     acknowledged_->TellWaiting();
   }
   if (!keepalive.reply_wanted) return absl::OkStatus();
@@ -318,24 +322,7 @@ absl::Status Follower::On(const Arrival& arrival) {
   }
   server_clock_.Note(data->sent_us, NowUs());
   const absl::StatusOr<Message> message = DecodeMessage(data->message);
-  return message.ok() ? TakeUnlessEmpty(*message) : message.status();
-}
-
-// A transaction with only notes must not become the witness. Other readers of the slot ask for
-// no notes, and would miss it.
-absl::Status Follower::TakeUnlessEmpty(const Message& message) {
-  const auto* begin = std::get_if<Begin>(&message);
-  if (begin != nullptr && stream_->SkipsEmptyTransactions()) {
-    unopened_ = *begin;
-    return absl::OkStatus();
-  }
-  if (!unopened_) return Take(message);
-  if (std::holds_alternative<Note>(message) || std::holds_alternative<Origin>(message))
-    return absl::OkStatus();
-  const Begin opened = *std::exchange(unopened_, std::nullopt);
-  if (std::holds_alternative<Commit>(message)) return absl::OkStatus();
-  const absl::Status status = Take(opened);
-  return status.ok() ? Take(message) : status;
+  return message.ok() ? Take(*message) : message.status();
 }
 
 absl::Status Follower::Take(const Message& message) {
@@ -353,7 +340,6 @@ absl::Status Follower::Take(const Message& message) {
   if (const auto* relation = std::get_if<Relation>(&message)) return TakeRelation(*relation);
   if (const auto* row = std::get_if<RowChange>(&message)) return TakeRow(*row);
   if (const auto* truncate = std::get_if<Truncate>(&message)) return TakeTruncate(*truncate);
-  if (const auto* note = std::get_if<Note>(&message)) return TakeNote(*note);
   return absl::OkStatus();  // Types and origins change no row.
 }
 
@@ -372,12 +358,14 @@ absl::Status Follower::TakeBegin(const Begin& begin) {
 }
 
 absl::Status Follower::TakeCommit(const Commit& commit) {
-  updated_.clear();
+  while (!deletions_.empty()) {
+    const std::string mapping = deletions_.begin()->first;
+    if (absl::Status status = SendDeletion(mapping, /*moved=*/false); !status.ok()) return status;
+  }
   if (absl::Status status = SubmitGathered(); !status.ok()) return status;
   counters_.received = std::max<uint64_t>(counters_.received, commit.end);
   std::lock_guard lock(acknowledged_->mutex);
   acknowledged_->progress.Commit(commit.end);
-  counters_.deletions.Reach(acknowledged_->progress.received());
   acknowledged_->TellWaiting();
   return absl::OkStatus();
 }
@@ -432,7 +420,6 @@ absl::Status Follower::TakeTruncate(const Truncate& truncate) {
 }
 
 absl::Status Follower::TakeRow(const RowChange& change) {
-  updated_.clear();
   position_.ordinal += 2;
   counters_.changes.Note(change.relation, begin_.commit);
   const auto bindings = BindingsFor(change);
@@ -446,27 +433,9 @@ absl::Status Follower::TakeRow(const RowChange& change) {
   return absl::OkStatus();
 }
 
-absl::Status Follower::TakeNote(const Note& note) {
-  for (const auto& [name, key] : updated_) {
-    std::optional<ChangedColumn> changed = ChangedColumn::Of(note, options_.slot, name);
-    if (!changed || begin_.commit < options_.start.record.ServedFor(name)) continue;
-    if (absl::Status status = WaitForRoom(name); !status.ok()) return status;
-    if (dropped_at_[name] == begin_.commit) return mappings_.MissNewRow(name, begin_.commit);
-    new_row_at_[name] = begin_.commit;
-    projector_.SeedAlone(name, key, /*gone=*/false,
-                         {.transaction = begin_.transaction,
-                          .changed = std::make_shared<ChangedColumn>(*std::move(changed)),
-                          .change_mark = counters_.deletions.Open(name, key, {})},
-                         Sent(name, kChangeBytes + note.content.size(), 0, &key));
-  }
-  return absl::OkStatus();
-}
-
 // --------------------------------------------------------------------------- rows
 
-absl::Status Follower::NoteRow(const client::Projection& row, bool inserted, bool ends_drafts) {
-  if (!row.gone && !inserted && ends_drafts) updated_.emplace_back(row.source, row.key);
-  if (row.gone || !inserted) return absl::OkStatus();
+absl::Status Follower::NoteBirth(const client::Projection& row) {
   if (absl::Status status = WaitForRoom(row.source); !status.ok()) return status;
   options_.births->Add(row.source, {row.key, begin_.committed},
                        [done = Sent(row.source, kBirthBytes, 0, &row.key)]() mutable {
@@ -475,46 +444,26 @@ absl::Status Follower::NoteRow(const client::Projection& row, bool inserted, boo
   return absl::OkStatus();
 }
 
-// A changed key gives two items. A restarted server repeats commits whose seeds are complete, and
-// the item's drafts are then the row's own.
-bool Follower::IsNewRow(const std::string& mapping, const RowChange& change, size_t items) const {
-  return (change.kind == RowChange::Kind::kInsert || items == 2) &&
-         begin_.commit >= options_.start.record.ServedFor(mapping);
-}
-
-DeletionMark Follower::OpenDeletion(const client::Projection& row, bool inserted,
-                                    Deletion::Kind kind) {
-  OpenDeletions& deletions = counters_.deletions;
-  const bool deleted = row.gone ? begin_.commit >= options_.start.record.ServedFor(row.source)
-                                : inserted && begin_.commit < deletions.TruncatedUntil(row.source);
-  return deleted ? deletions.Open(row.source, row.key, {kind, begin_.commit}) : nullptr;
-}
-
-// A copy brings the row, but cannot tell that its item has the drafts of an earlier one.
+// A copy brings the row. But it must not adopt an item whose key has had another row, so such an
+// item is deleted.
 absl::Status Follower::ForwardKey(const Mappings::KeyTaker& taker, const RowChange& change) {
-  if (begin_.commit < taker.drafts->gap.end) return absl::OkStatus();  // The copy doubts it.
-  const std::string& name = taker.keys->name();
   auto rows = taker.keys->mapping.Projections(change, position_);
   if (absl::IsInvalidArgument(rows.status()))  // No item has the new key.
     rows = taker.keys->mapping.Departures(change, position_);
   if (!rows.ok()) return rows.status();
-  const bool inserted = IsNewRow(name, change, rows->size());
+  const bool inserted = IsNewRow(change, *rows);
   for (const client::Projection& row : *rows) {
-    if (absl::Status status = NoteRow(row, inserted, /*ends_drafts=*/true); !status.ok())
-      return status;
-    DeletionMark deletion = OpenDeletion(row, inserted, Deletion::Kind::kSkipped);
-    if (row.gone ? deletion == nullptr : !inserted) continue;
-    if (absl::Status status = WaitForRoom(name); !status.ok()) return status;
-    // The rest of a dropped transaction does not hold back the acknowledgement.
-    if (dropped_at_[name] == begin_.commit)
-      return inserted ? mappings_.MissNewRow(name, begin_.commit) : absl::OkStatus();
-    if (!row.gone) new_row_at_[name] = begin_.commit;
-    projector_.SeedAlone(name, row.key, row.gone,
-                         {.transaction = begin_.transaction,
-                          .doubted = taker.drafts,
-                          .announced = true,
-                          .deletion = std::move(deletion)},
-                         Sent(name, kChangeBytes));
+    if (!row.gone && !inserted) continue;
+    absl::Status status = row.gone ? absl::OkStatus() : NoteBirth(row);
+    if (status.ok() && taker.adopter != nullptr) {
+      client::Projection deletion = taker.adopter->mapping.Deletion(row.key, position_);
+      const bool deleted = change.kind == RowChange::Kind::kDelete;
+      deletion.drafts->copy = !deleted;
+      status = Submit({{.row = std::move(deletion),
+                        .in_turn = true,
+                        .moved = deleted && taker.adopter->partitioned}});
+    }
+    if (!status.ok()) return status;
   }
   return absl::OkStatus();
 }
@@ -535,8 +484,18 @@ absl::Status Follower::ReadItems(const BindingPtr& binding, const RowChange& cha
   return absl::OkStatus();
 }
 
+void Follower::PrepareDrafts(const BindingPtr& binding, const RowChange& from, bool inserted,
+                             Change& change) const {
+  change.row.drafts->adopts &= !inserted;
+  change.moved = change.row.gone && from.kind == RowChange::Kind::kUpdate;
+  if (!change.row.gone) change.key = KeyOfChange(binding, from, begin_.transaction);
+}
+
 absl::Status Follower::Project(const BindingPtr& binding, const RowChange& change) {
   if (binding->plan != nullptr) return ReadItems(binding, change);
+  if (absl::Status sent = SendDeletion(binding->name(), change.kind == RowChange::Kind::kInsert);
+      !sent.ok())
+    return sent;
   const BoundMapping& mapping = binding->mapping;
   std::vector<std::string> names = mapping.RowNames(change);
   absl::StatusOr<std::vector<client::Projection>> rows = mapping.Projections(change, position_);
@@ -548,22 +507,38 @@ absl::Status Follower::Project(const BindingPtr& binding, const RowChange& chang
     names.erase(names.begin());  // A note under the row's former key goes.
   }
   if (!rows.ok()) return rows.status();
-  SeedCause cause{begin_.transaction, IsNewRow(binding->name(), change, rows->size())};
-  if (cause.inserted && mapping.mapping().EndsDrafts())
-    new_row_at_[binding->name()] = begin_.commit;
+  const bool inserted = IsNewRow(change, *rows);
   std::vector<Change> changes;
   for (client::Projection& row : *rows) {
-    const absl::Status noted = NoteRow(row, cause.inserted, mapping.mapping().EndsDrafts());
-    if (!noted.ok()) return noted;
-    if (mapping.mapping().EndsDrafts())
-      cause.deletion = OpenDeletion(row, cause.inserted, Deletion::Kind::kProjected);
-    changes.push_back({.row = std::move(row), .in_turn = true, .cause = cause});
+    if (inserted && !row.gone) {
+      if (absl::Status noted = NoteBirth(row); !noted.ok()) return noted;
+    }
+    changes.push_back({.row = std::move(row), .in_turn = true});
+    if (changes.back().row.drafts) PrepareDrafts(binding, change, inserted, changes.back());
     if (changes.back().row.left_out.empty()) continue;
     changes.back().partial = PartialRowOf(binding, change, begin_.transaction);
   }
   if (changes.empty()) return Forget(binding, std::move(names));
   changes.back().names = std::move(names);
-  if (!mapping.mapping().atomic) return Submit(std::move(changes));
+  if (change.kind == RowChange::Kind::kDelete && binding->partitioned &&
+      changes.back().row.drafts) {
+    deletions_.emplace(binding->name(), Deletion{binding, std::move(changes.back())});
+    return absl::OkStatus();
+  }
+  return Send(mapping.mapping(), std::move(changes));
+}
+
+absl::Status Follower::SendDeletion(const std::string& mapping, bool moved) {
+  const auto found = deletions_.find(mapping);
+  if (found == deletions_.end()) return absl::OkStatus();
+  Deletion deletion = std::move(found->second);
+  deletions_.erase(found);
+  deletion.change.moved = moved;
+  return Send(deletion.binding->mapping.mapping(), {std::move(deletion.change)});
+}
+
+absl::Status Follower::Send(const Mapping& mapping, std::vector<Change> changes) {
+  if (!mapping.atomic) return Submit(std::move(changes));
   for (Change& each : changes) {
     if (absl::Status status = Gather(std::move(each)); !status.ok()) return status;
   }

@@ -42,7 +42,7 @@ struct FollowerOptions {
   std::string owner;            // Records::TakePair's.
   std::stop_token stop;         // A stop request ends Run soon.
   WaitRoom* waiting = nullptr;  // Learns how much of the stream is in Fastpath.
-  bool serves_fresh_reads = false;
+  bool serves_barriers = false;
   std::shared_ptr<StreamKeys> open_keys;  // The JoinReader has the same.
   BirthNotes* births = nullptr;
 };
@@ -86,6 +86,11 @@ class Follower {
     bool too_many = false;
   };
 
+  struct Deletion {
+    BindingPtr binding;
+    Change change;
+  };
+
   struct Described {
     Relation relation;
     Mappings::Bindings bindings;
@@ -98,21 +103,21 @@ class Follower {
   // None of them withholds a value of the row.
   absl::StatusOr<const Mappings::Bindings*> BindingsFor(const RowChange& change);
   absl::Status On(const Arrival& arrival);
-  absl::Status TakeUnlessEmpty(const Message& message);
   absl::Status Take(const Message& message);
   absl::Status TakeBegin(const Begin& begin);
   absl::Status TakeCommit(const Commit& commit);
   absl::Status TakeRelation(const Relation& relation);
   absl::Status TakeRow(const RowChange& change);
   absl::Status TakeTruncate(const Truncate& truncate);
-  absl::Status TakeNote(const Note& note);
-  absl::Status NoteRow(const client::Projection& row, bool inserted, bool ends_drafts);
+  absl::Status NoteBirth(const client::Projection& row);
   absl::Status Project(const BindingPtr& binding, const RowChange& change);
-  bool IsNewRow(const std::string& mapping, const RowChange& change, size_t items) const;
-  // Null unless the row's item may have the drafts of a deleted row.
-  DeletionMark OpenDeletion(const client::Projection& row, bool inserted, Deletion::Kind kind);
+  void PrepareDrafts(const BindingPtr& binding, const RowChange& from, bool inserted,
+                     Change& change) const;
   absl::Status ForwardKey(const Mappings::KeyTaker& taker, const RowChange& change);
   absl::Status ReadItems(const BindingPtr& binding, const RowChange& change);
+  // Sends the mapping's entry of `deletions_`, if it has one.
+  absl::Status SendDeletion(const std::string& mapping, bool moved);
+  absl::Status Send(const Mapping& mapping, std::vector<Change> changes);
   absl::Status Submit(std::vector<Change> changes);
   absl::Status SetAside(const BindingPtr& binding, const RowChange& change, const std::string& row,
                         std::string reason);
@@ -125,7 +130,6 @@ class Follower {
   absl::Status TendBacklogs();
   Clock::duration Standing(const Progress::Late& late);
   absl::Status CopyInstead(const std::string& mapping, const std::string& why);
-  bool BacklogHasNewRow(const std::string& mapping);
   void DropBacklog(const std::string& mapping);
   void ShowLags(const std::vector<Progress::Late>& late, Lsn received);
 
@@ -163,24 +167,20 @@ class Follower {
   Relevance relevance_;
   std::optional<uint32_t> just_described_;  // By the message before this one.
   ServerClock server_clock_;
-  std::optional<Begin> unopened_;  // Only notes have followed it.
   Begin begin_;
-  // The mappings that end drafts, and their items of the latest row, if that was only updated.
-  std::vector<std::pair<std::string, client::Key>> updated_;
   uint64_t ticket_ = 0;
   int64_t untimed_since_us_ = 0;  // The transaction's commit time, until its first row is sent.
   Position position_;             // Of the latest row change.
   Together together_;
+  // By mapping. A row moves to another partition as a DELETE and an INSERT. So with drafts, such a
+  // table's DELETE waits for its next change, or for the commit.
+  absl::flat_hash_map<std::string, Deletion> deletions_;
   Lsn told_ = 0;  // The last position that was acknowledged.
   Clock::time_point told_at_{};
   uint64_t ended_ = 0;  // The last Projector::ended(), and when it changed.
   Clock::time_point ended_at_{};
   bool lacks_room_ = false;  // The stream waits at a full backlog.
   absl::flat_hash_map<std::string, Overflow> overflows_;
-  // By mapping: the latest commit with a new row that replaces drafts, and the latest dropped
-  // commit.
-  absl::flat_hash_map<std::string, Lsn> new_row_at_;
-  absl::flat_hash_map<std::string, Lsn> dropped_at_;
   Clock::time_point tended_{};
   Ahead ahead_;
 };

@@ -48,21 +48,9 @@ Follower::Clock::duration Follower::Standing(const Progress::Late& late) {
                                        projector_.AwaitsFastpath(late.mapping));
 }
 
-bool Follower::BacklogHasNewRow(const std::string& mapping) {
-  const auto latest = new_row_at_.find(mapping);
-  std::lock_guard lock(acknowledged_->mutex);
-  const Progress& progress = acknowledged_->progress;
-  return latest != new_row_at_.end() &&
-         latest->second >= progress.Behind(mapping).value_or(progress.received());
-}
-
 absl::Status Follower::CopyInstead(const std::string& mapping, const std::string& why) {
   const absl::StatusOr<bool> saved = mappings_.CopyAgain(mapping, why, begin_.commit);
   if (!saved.value_or(false)) return saved.status();
-  if (BacklogHasNewRow(mapping)) {
-    if (absl::Status status = mappings_.MissNewRow(mapping, begin_.commit); !status.ok())
-      return status;
-  }
   DropBacklog(mapping);
   return absl::OkStatus();
 }
@@ -71,7 +59,6 @@ void Follower::DropBacklog(const std::string& mapping) {
   joins_.Drop(mapping, begin_.commit + 1);
   projector_.Drop(mapping);
   overflows_.erase(mapping);
-  dropped_at_[mapping] = begin_.commit;
   std::lock_guard lock(acknowledged_->mutex);
   acknowledged_->progress.Forget(mapping);
   acknowledged_->TellWaiting(mapping);

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "client/hybrid/modes/guards.h"
+#include "client/hybrid/modes/draft_guards.h"
 #include "client/hybrid/postgres/texts.h"
 
 namespace fastpath::hybrid {
@@ -20,16 +20,9 @@ constexpr int kGuardFailuresLimit = 4;
 
 }  // namespace
 
-GuardKeeper::GuardKeeper(PostgresOptions postgres, const PairConfig& config, Names guarded,
-                         Records& records, Notices& notices)
-    : postgres_(std::move(postgres)),
-      config_(config),
-      guarded_(std::move(guarded)),
-      records_(records),
-      notices_(notices) {
-  const bool wanted = std::ranges::any_of(config.mappings, [](const Mapping& mapping) {
-    return mapping.protect && !mapping.write_behind.empty();
-  });
+GuardKeeper::GuardKeeper(PostgresOptions postgres, const PairConfig& config, Notices& notices)
+    : postgres_(std::move(postgres)), config_(config), notices_(notices) {
+  const bool wanted = HasDrafts(config.mappings);
   if (Keep() && !wanted) return;
   worker_.Start([this, wanted](const std::stop_token& stop) {
     postgres_.stop_token = stop;
@@ -39,37 +32,24 @@ GuardKeeper::GuardKeeper(PostgresOptions postgres, const PairConfig& config, Nam
   });
 }
 
-absl::Status GuardKeeper::Make(Postgres& postgres, const GuardChange& change) {
-  Guards guards(postgres, records_.pair(), change.mapping, std::chrono::seconds(0));
-  const bool removes = change.columns.empty();
-  absl::Status status = removes ? guards.Remove(Guard::kDrafts)
-                                : guards.Set(Guard::kDrafts, change.table, change.columns);
-  if (status.ok())
-    spdlog::info("{} mapping={}", removes ? "drafts_unguarded" : "drafts_guarded", change.mapping);
-  return status;
-}
-
 bool GuardKeeper::Keep() {
   absl::StatusOr<Postgres> postgres = Postgres::Connect(postgres_);
   if (!postgres.ok()) return false;
-  const auto changes = FindGuardChanges(*postgres, &records_, config_);
-  if (!changes.ok()) return false;
+  const auto strays = FindStrayGuards(*postgres, config_.postgres.slot, config_.mappings);
+  if (!strays.ok()) return false;
   Names warnings;
   int failures = 0;
-  for (const GuardChange& change : *changes) {
-    if (change.table.empty() || failures == kGuardFailuresLimit) continue;
-    if (change.owner.empty() && (change.present || Has(guarded_, change.mapping))) {
-      const absl::Status status = Make(*postgres, change);
+  for (const StrayGuard& stray : *strays) {
+    if (!stray.owner.empty()) {
+      warnings.push_back(
+          absl::StrCat(stray.table, " has a trigger that mapping ", stray.mapping,
+                       " no longer needs: `fastpath-pair check` prints the SQL for its owner"));
+    } else if (failures < kGuardFailuresLimit) {
+      const absl::Status status = RemoveStrayGuard(*postgres, stray, std::chrono::seconds(0));
+      if (status.ok()) spdlog::info("guard_removed mapping={}", stray.mapping);
       if (status.ok()) continue;
       ++failures;
-      spdlog::warn("guard_waits mapping={} reason=\"{}\"", change.mapping, Words(status));
-    } else if (change.present) {
-      warnings.push_back(absl::StrCat("the triggers on ", change.table,
-                                      " guard other columns than the drafts of ", change.mapping,
-                                      ": `fastpath-pair check` prints the SQL for their owner"));
-    } else if (told_.insert(change.mapping).second) {
-      spdlog::info("drafts_not_guarded mapping={} reason=\"`fastpath-pair check` prints the SQL\"",
-                   change.mapping);
+      spdlog::warn("guard_waits mapping={} reason=\"{}\"", stray.mapping, Words(status));
     }
   }
   const bool settled = failures == 0 && warnings.empty();

@@ -1,13 +1,11 @@
-// Keeps the triggers that guard the columns of drafts (modes/draft_guards.h) as the file says, also
-// after a migration has replaced a table.
+// Removes the triggers on drafts' columns that the file no longer needs (modes/draft_guards.h),
+// also after a migration has renamed a table. survey.h makes those that it needs.
 //
-// Threads: its own. Ownership: all references outlive it.
+// Threads: its own. Ownership: the notices outlive it.
 #pragma once
 
-#include <set>
-#include <string>
-
-#include "client/hybrid/modes/draft_guards.h"
+#include "client/hybrid/mapping/pair_config.h"
+#include "client/hybrid/postgres/postgres.h"
 #include "client/hybrid/projector/notices.h"
 #include "client/hybrid/workers/worker.h"
 
@@ -15,22 +13,16 @@ namespace fastpath::hybrid {
 
 class GuardKeeper {
  public:
-  // Makes the first try itself, so that a mapping has its guard before a wait returns. `guarded`
-  // comes from NoteGuarded.
-  GuardKeeper(PostgresOptions postgres, const PairConfig& config, Names guarded, Records& records,
-              Notices& notices);
+  // Makes the first try itself, so that SQL can write a former draft's column when a wait returns.
+  GuardKeeper(PostgresOptions postgres, const PairConfig& config, Notices& notices);
 
  private:
   // False: it must be tried again.
   bool Keep();
-  absl::Status Make(Postgres& postgres, const GuardChange& change);
 
   PostgresOptions postgres_;
   const PairConfig config_;
-  const Names guarded_;
-  Records& records_;
   Notices& notices_;
-  std::set<std::string> told_;  // The log has said that these mappings lack their guard.
   Worker worker_;
 };
 

@@ -11,7 +11,7 @@ namespace fastpath::hybrid {
 namespace {
 
 constexpr std::chrono::seconds kRecountHeldEvery{5};
-// The seeder tells of new ones, unless it fails after their commit.
+// Write-behind tells of new ones, unless it runs in another process.
 constexpr std::chrono::seconds kLookForHeldEvery{300};
 
 void ShowHeld(uint64_t count, Counters& counters) {
@@ -19,18 +19,18 @@ void ShowHeld(uint64_t count, Counters& counters) {
   counters.notices.Warn("held", std::vector<std::string>(count > 0 ? 1 : 0, HeldWarning(count)));
 }
 
-void WatchHeld(PostgresOptions options, const std::vector<Mapping>& mappings, Counters& counters,
-               const std::stop_token& stop) {
+void WatchHeld(PostgresOptions options, const std::vector<Mapping>& mappings, OwedMetrics& owed,
+               Counters& counters, const std::stop_token& stop) {
   options.stop_token = stop;
   std::chrono::steady_clock::time_point due{};
   do {
     const auto now = std::chrono::steady_clock::now();
-    if (!counters.recount_held.exchange(false) && now < due) continue;
+    if (!owed.TakeEnded() && now < due) continue;
     absl::StatusOr<Postgres> postgres = Postgres::Connect(options);
-    const absl::StatusOr<uint64_t> count =
-        postgres.ok() ? CountHeld(*postgres, mappings) : postgres.status();
-    if (count.ok()) ShowHeld(*count, counters);
-    due = now + (count.ok() && *count == 0 ? kLookForHeldEvery : kRecountHeldEvery);
+    const absl::StatusOr<EndedCounts> counts =
+        postgres.ok() ? CountEnded(*postgres, mappings) : postgres.status();
+    if (counts.ok()) ShowHeld(counts->held, counters);
+    due = now + (counts.ok() && counts->held == 0 ? kLookForHeldEvery : kRecountHeldEvery);
   } while (SleepFor(kSlice, stop));
   ShowHeld(0, counters);
 }
@@ -38,10 +38,10 @@ void WatchHeld(PostgresOptions options, const std::vector<Mapping>& mappings, Co
 }  // namespace
 
 HeldWatch::HeldWatch(const PostgresOptions& postgres, const std::vector<Mapping>& mappings,
-                     Counters& counters) {
-  if (std::ranges::none_of(mappings, &Mapping::EndsDrafts)) return;
-  worker_.Start([postgres, mappings, &counters](const std::stop_token& stop) {
-    WatchHeld(postgres, mappings, counters, stop);
+                     OwedMetrics& owed, Counters& counters) {
+  if (!HasDrafts(mappings)) return;
+  worker_.Start([postgres, mappings, &owed, &counters](const std::stop_token& stop) {
+    WatchHeld(postgres, mappings, owed, counters, stop);
   });
 }
 

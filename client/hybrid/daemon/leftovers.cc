@@ -8,7 +8,6 @@
 #include "absl/strings/match.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/projector/notes.h"
-#include "client/hybrid/projector/sweep.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -22,8 +21,8 @@ bool WasRefusedByIndex(const Aside& note) {
 
 }  // namespace
 
-Leftovers::Leftovers(Mappings& mappings, Projector& projector, Records& records, Counters& counters)
-    : mappings_(mappings), projector_(projector), records_(records), counters_(counters) {
+Leftovers::Leftovers(Mappings& mappings, Records& records)
+    : mappings_(mappings), records_(records) {
   worker_.Start([this](const std::stop_token& stop) { Run(stop); });
 }
 
@@ -47,9 +46,7 @@ absl::Status Leftovers::Round(const std::stop_token& stop) {
   for (const BindingPtr& binding : open) {
     if (stop.stop_requested()) break;
     absl::Status status;
-    if (binding->mapping.mapping().EndsDrafts())
-      status = EndLeftDrafts(records_, projector_, binding, counters_, stop);
-    if (status.ok() && refused.contains(binding->name())) {
+    if (refused.contains(binding->name())) {
       status = mappings_.Refresh(binding->name(), "an index no longer refuses its rows");
     }
     if (status.ok()) done_.insert(binding->name());

@@ -1,4 +1,5 @@
-// The transitions that save nothing. mapping_state_steps.cc has the others.
+// The transitions that save nothing. mapping_state_steps.cc has the others, and
+// mapping_state_drafts.cc the decisions about drafts.
 #include "client/hybrid/daemon/mapping_state.h"
 
 #include <algorithm>
@@ -62,6 +63,8 @@ bool MappingState::OnListed(const api::Table* table) {
   const bool lost = table == nullptr || table->space() != space_;
   // A person or another pair may have changed the settings.
   if (lost || (ready() && table->fresh_pair() != mapping_->FreshPair())) judged_ = false;
+  if (!lost && ready() && mapping_->has_drafts() && !table->write_behind().row_ids())
+    judged_ = false;
   const bool has_ttl = table != nullptr && !table->ttl_attribute().empty();
   return std::exchange(table_has_ttl_, has_ttl) != has_ttl;
 }
@@ -81,18 +84,6 @@ bool MappingState::UseUpConsent() {
   if (!clearance_.consent || !judged_ || !fits() || !ready()) return false;
   clearance_.consent.reset();
   return true;
-}
-
-void MappingState::AdvanceKnownRows(const Stream& stream) {
-  if (!clean_look_ || !stream.has_served(*mapping_, clean_look_->position)) return;
-  known_before_ = clean_look_->oldest_open;
-  clean_look_.reset();
-}
-
-void MappingState::NoteCleanLook(const Stream& stream, uint32_t oldest_open) {
-  if (!judged_ || locked_ || !TakesKeys() || record_.doubts_drafts) return;
-  AdvanceKnownRows(stream);
-  if (!clean_look_) clean_look_ = CleanLook{oldest_open, stream.looked_at};
 }
 
 // ----------------------------------------------------------- preparing its table
@@ -158,13 +149,6 @@ bool MappingState::Follows(Lsn at) const { return fits() && !LeftToCopy(record_,
 
 bool MappingState::SkipsRows(Lsn at) const { return skipped_ || LeftToCopy(record_, at); }
 
-// A doubt without an end covers all new rows.
-bool MappingState::TakesKeys() const {
-  return mapping_->EndsDrafts() && (!record_.doubts_drafts || record_.gap.end != 0) &&
-         !record_.seeded.empty() && record_.state != MappingRecord::State::kStopped &&
-         (fits() || suspended_);
-}
-
 // ------------------------------------------------------------------ the backfill
 
 bool MappingState::HasJob(Time now) const {
@@ -213,7 +197,7 @@ Names MappingState::Warnings(Time now) const {
 uint64_t MappingState::NumberOpenCopy(uint64_t unused_number) {
   const bool follows = judged_ && fits() && !locked_ && !skipped_ && ready() &&
                        record_.state != MappingRecord::State::kStopped;
-  if (!mapping_->fresh || record_.whole || !follows) {
+  if (!mapping_->HasBarriers() || record_.whole || !follows) {
     open_copy_ = 0;
   } else if (std::exchange(open_run_, record_.run) != record_.run || open_copy_ == 0) {
     open_copy_ = unused_number;
@@ -221,13 +205,9 @@ uint64_t MappingState::NumberOpenCopy(uint64_t unused_number) {
   return open_copy_;
 }
 
-MappingState::Report MappingState::MakeReport(const Stream& stream, Time now,
-                                              uint64_t unused_number) {
-  truncated_until_ =
-      TruncatedUntil(truncated_until_, record_, stream.generation, skipped_, stream.looked_at);
+MappingState::Report MappingState::MakeReport(Time now, uint64_t unused_number) {
   Report report{.waits = Report::Waits::kHold,
                 .open_copy = NumberOpenCopy(unused_number),
-                .truncated_until = mapping_->EndsDrafts() ? truncated_until_ : 0,
                 .warnings = Warnings(now)};
   if (judged_ && LeftToCopy(record_, 0)) report.skipped = record_.shape_at;
   if (skipped_ && !TakesKeys()) report.skipped = kAllCommits;

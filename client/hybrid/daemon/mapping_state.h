@@ -36,36 +36,30 @@ class MappingState {
   // The facts that the mappings of one stream share.
   struct Stream {
     uint32_t generation = 0;
-    uint32_t unbroken_since = 0;  // PostgreSQL has lost no commit since this generation.
     uint32_t timeline = 0;
-    Lsn looked_at = 0;  // The end of the log at the latest look.
+    Lsn looked_at = 0;      // The end of the log at the latest look.
+    int64_t looked_us = 0;  // PostgreSQL's clock at that time.
     // These answers are costly, so a decision asks only for those that it needs.
     std::function<bool(const Family::Member&)> is_empty = {};
     std::function<bool(const Mapping&)> has_items = {};
-    std::function<bool(const Mapping&, Lsn)> has_served = {};
-    std::function<uint32_t(const Family::Member&)> restored_before = {};  // As EndOfRestore.
   };
 
   struct Step {
     // Each kind has the name of the function of Records that saves it.
     enum class Kind : uint8_t {
       kNone,
-      kBegin,  // If LacksGapEnd, the owner first ends the gap at PostgreSQL's present.
+      kBegin,
       kStop,
       kSaveFingerprint,
       kSaveStep,
       kFinish,
       kWantSweep,
-      kSaveTruncatedUntil,
     };
     Kind kind = Kind::kNone;
     MappingRecord record = {};
     // For Took:
     bool judges = false;
     bool suspends = false;
-    ProofPtr suspended_by = nullptr;
-
-    bool LacksGapEnd() const { return record.doubts_drafts && record.gap.end == 0; }
   };
 
   // The facts that the stream and the waiting programs get.
@@ -75,7 +69,6 @@ class MappingState {
     std::string why = {};             // Unless they pass.
     uint64_t open_copy = 0;           // As OpenCopy::number. 0: there is none.
     std::optional<Lsn> skipped = {};  // A copy brings the commits before this position.
-    Lsn truncated_until = 0;          // For OpenDeletions.
     Names warnings = {};
   };
 
@@ -105,16 +98,16 @@ class MappingState {
   // New attributes that it may not write until a search has ended.
   const Names& withheld() const { return withheld_; }
   const Clearance& clearance() const { return clearance_; }  // The answer to its latest claims.
-  // The seeder has had the new rows of all earlier transactions.
-  uint32_t known_before() const { return known_before_; }
-  Position truncated() const { return truncated_; }  // This stream's latest TRUNCATE.
+  Position truncated() const { return truncated_; }          // This stream's latest TRUNCATE.
 
+  // Its table has to take saves on items without an id.
+  bool Adopts() const;
+  DraftCopy CopyOfDrafts() const;
   // `unused_number` is above that of every earlier open copy.
-  Report MakeReport(const Stream& stream, Time now, uint64_t unused_number);
+  Report MakeReport(Time now, uint64_t unused_number);
   void Took(Step step);
 
   // --- a look
-  void OnEarlierStream(uint32_t known_before) { known_earlier_ = known_before; }
   bool OnRecord(MappingRecord saved);  // True: another program has begun a copy.
   // `proof` is null if a table is locked. `preparing`: its table in Fastpath is being changed.
   void OnFinding(ProofPtr proof, const std::optional<Hazard>& problem, bool preparing, Time now);
@@ -128,8 +121,6 @@ class MappingState {
   // Requires a proof. `former`: the record that it had under another name, or null.
   Step Judge(const Stream& stream, const MappingRecord* former);
   bool UseUpConsent();  // True: the record now has everything that the consent allowed.
-  void NoteCleanLook(const Stream& stream, uint32_t oldest_open);
-  Step SaveTruncation(const Stream& stream) const;  // Call it after MakeReport.
 
   // --- preparing its table, which comes before Judge
   bool HasSettledKeys() const;
@@ -139,16 +130,20 @@ class MappingState {
   void OnOpenSearch(Names withheld, const std::string& why, Time now);
   void OnUnready(const std::string& why, Time now);
   void OnRefusal(const std::string& why, Time now);
+  // Takes the table as it is before its change. Null: there is none.
+  void WeighAdoption(const Stream& stream, const api::Table* table);
   Step AlsoLead(const Names& attributes) const;
   void EndPreparing(const api::Table* table);  // Null: there is none.
 
   // --- the stream
   bool Follows(Lsn at) const;  // It fits, and no copy brings this commit.
   bool SkipsRows(Lsn at) const;
-  bool TakesKeys() const;  // While the stream skips its rows.
+  // While the stream skips its rows, their keys still matter: for births, and for an adoption.
+  bool TakesKeys() const;
   // Begins a copy that has all commits up to `at`.
   Step CopyAgain(const Stream& stream, const std::string& why, Lsn at) const;
-  Step OnMissedRow(const Stream& stream, Lsn at);
+  // The stream cannot tell the keys of some rows up to `at`.
+  Step OnMissedRows(const Stream& stream, const std::string& why, Lsn at) const;
   Step OnTruncate(const Stream& stream, const Position& position);
   // Nothing: the stream waits, looks again, and repeats the call.
   std::optional<Step> OnWithheldValue(const Stream& stream, Time now);
@@ -169,12 +164,6 @@ class MappingState {
   std::optional<Step> OnFinish(const MappingRecord& job) const;
 
  private:
-  // A look that has found nothing that hides new rows.
-  struct CleanLook {
-    uint32_t oldest_open;
-    Lsn position;
-  };
-
   void RefuseTarget(Hazard why, Time retry_at);
   uint64_t NumberOpenCopy(uint64_t unused_number);
   Names Warnings(Time now) const;
@@ -184,14 +173,12 @@ class MappingState {
   MappingRecord Proved(const Stream& stream, bool unfenced) const;
   std::string WhyCopy(const Stream& stream, const Fingerprint& now) const;
   Step Stop(const Stream& stream, const Hazard& problem);
-  // `why` is empty for the first copy. The copy is blind if the record has `doubts_drafts`.
+  // `why` is empty for the first copy.
   Step Copy(const Stream& stream, MappingRecord record, const std::string& why, Lsn at = 0) const;
-  Step Suspend(const Stream& stream, const std::string& why, Blindness blindness);
-  Blindness BlindnessOf(const Stream& stream) const;
-  uint32_t RestoredBefore(const Stream& stream) const;
-  StreamGap::Scope ScopeOf(const Stream& stream, Blindness blindness) const;
-  void OpenGap(const Stream& stream, Blindness blindness, MappingRecord& record);
-  void AdvanceKnownRows(const Stream& stream);
+  Step Suspend(const Stream& stream, const std::string& why) const;
+  bool HasDecidedAdoption() const;
+  bool HasSeenAllKeys(const Stream& stream, uint32_t space) const;
+  DraftRecord DraftsOfCopy(const Stream& stream, bool has_items) const;
 
   std::shared_ptr<const Mapping> mapping_;
   MappingRecord record_;
@@ -211,6 +198,7 @@ class MappingState {
   Time unready_since_{};
   bool suspended_ = false;  // It needs a copy, which waits for that.
   bool unfenced_ = false;   // Its table had no projected row before it was prepared.
+  bool may_adopt_ = false;  // It counts until the record has the decision.
   Names withheld_;
   Clearance clearance_;
 
@@ -223,12 +211,6 @@ class MappingState {
   uint64_t open_copy_ = 0;
   std::string open_run_;  // The copy for which `open_copy_` was drawn.
   Position truncated_;
-  Lsn truncated_until_ = 0;  // See truncation.h.
-
-  ProofPtr suspended_by_;  // The record's gap covers it, but its fingerprint is older.
-  std::optional<CleanLook> clean_look_;  // The stream has not reached it yet.
-  uint32_t known_before_ = 0;
-  uint32_t known_earlier_ = 0;  // The last `known_before_` that an earlier stream has saved.
 };
 
 }  // namespace fastpath::hybrid

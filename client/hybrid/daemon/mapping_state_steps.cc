@@ -4,11 +4,11 @@
 #include <utility>
 
 #include "client/hybrid/daemon/mapping_state.h"
-#include "client/hybrid/daemon/seeded_drafts.h"
 #include "client/hybrid/daemon/truncation.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/projector/prefixes.h"
 #include "client/hybrid/state/renamed_secrets.h"
+#include "partition/model/row_id.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -63,7 +63,6 @@ void MappingState::Took(Step step) {
     spare_time_ = {};
   }
   if (step.suspends) suspended_ = skipped_ = true;
-  if (step.suspended_by != nullptr) suspended_by_ = std::move(step.suspended_by);
   judged_ |= step.judges;
 }
 
@@ -78,26 +77,20 @@ MappingState::Step MappingState::Judge(const Stream& stream, const MappingRecord
 
 MappingState::Step MappingState::Decide(const Stream& stream, const MappingRecord* former) {
   MappingRecord record = Proved(stream, ready() && std::exchange(unfenced_, false));
-  if (former != nullptr) {  // Its drafts were written behind until now.
-    record.seeded = former->seeded;
-    record.generation = former->generation;
-    record.cause.clear();
+  if (former != nullptr) {  // Its sweep removes the attributes that only the former name had.
+    for (const std::string& name : NamesWithout(former->led, record.led))
+      record.led.push_back(name);
   }
   const bool first = record_.fingerprint.shape.empty();
   if (const std::string why = first ? "" : WhyCopy(stream, record.fingerprint);
       first || !why.empty()) {
-    const Blindness blindness = BlindnessOf(stream);
-    OpenGap(stream, blindness, record);
-    return ready() ? Copy(stream, std::move(record), why) : Suspend(stream, why, blindness);
+    return ready() ? Copy(stream, std::move(record), why) : Suspend(stream, why);
   }
-  if (record.state == MappingRecord::State::kLive) {
-    if (!record.sweep) record.prefixes = PrefixesOf(*mapping_);
-    record.seeded = SeededNames(*mapping_);
-  }
-  if (record.seeded == record_.seeded && record.prefixes == record_.prefixes &&
-      record.led == record_.led && record.fingerprint == record_.fingerprint &&
-      record.tolerated == record_.tolerated && record.space == record_.space &&
-      record.secrets == record_.secrets) {
+  if (record.state == MappingRecord::State::kLive && !record.sweep)
+    record.prefixes = PrefixesOf(*mapping_);
+  if (record.prefixes == record_.prefixes && record.led == record_.led &&
+      record.fingerprint == record_.fingerprint && record.tolerated == record_.tolerated &&
+      record.space == record_.space && record.secrets == record_.secrets) {
     return {};
   }
   return {Step::Kind::kSaveFingerprint, std::move(record)};
@@ -135,6 +128,7 @@ std::string MappingState::WhyCopy(const Stream& stream, const Fingerprint& now) 
   if (record_.shape_at > (record_.begun != 0 ? record_.begun : stream.looked_at))
     return "its copy would lack commits that the stream skips";
   if (record_.space != 0 && record_.space != space_) return "its table in Fastpath is another one";
+  if (mapping_->has_drafts() && record_.drafts.names.empty()) return "its drafts get row ids";
   if (!record_.last.empty() && !SameOrder(record_.fingerprint, now))
     return "the key of its table has changed during a copy";
   return WhyDistrusted(record_.fingerprint, *proof_, stream.timeline, stream.is_empty);
@@ -149,10 +143,7 @@ MappingState::Step MappingState::Stop(const Stream& stream, const Hazard& proble
   const bool known = record_.state == MappingRecord::State::kStopped &&
                      record_.reason == problem.Text() && record.fingerprint == record_.fingerprint;
   if (known && skipped_) return {};
-  record.seeded = SeededOf(record, *mapping_);
-  record.seeded = StillSeeded(record, stream.unbroken_since);
-  const bool same_log = std::exchange(record.generation, stream.generation) == stream.generation;
-  OpenGap(stream, same_log ? Blindness::kLaterRows : Blindness::kAllRows, record);
+  record.generation = stream.generation;
   record.cause = problem.cause;
   record.reason = problem.Text();
   return {Step::Kind::kStop, std::move(record)};
@@ -164,16 +155,9 @@ MappingState::Step MappingState::Copy(const Stream& stream, MappingRecord record
   const bool old = !why.empty() || stream.has_items(*mapping_);
   // The first snapshot's position replaces it.
   if (old) record.sweep = std::max(record.sweep, {Position{stream.generation}});
-  if (record.seeded.empty()) record.seeded = SeededOf(record_, *mapping_);
-  Names seeded = StillSeeded(record, stream.unbroken_since);
-  seeded.insert(seeded.end(), record.once_seeded.begin(), record.once_seeded.end());
-  record.seeded = SeededNames(*mapping_);
-  record.once_seeded = NamesWithout(seeded, record.seeded);
-  if (record.once_seeded.size() > kRetiredLimit) record.once_seeded.resize(kRetiredLimit);
-  if (old)
-    std::erase_if(record.seeded, [&](const std::string& name) { return !Has(seeded, name); });
-  record.doubts_drafts &= old && mapping_->EndsDrafts() && !record.seeded.empty();
-  if (!record.doubts_drafts) record.gap = {};
+  record.drafts = DraftsOfCopy(stream, old);
+  if (!record_.drafts.names.empty() && record.drafts.names.empty())
+    record.led.insert(record.led.end(), {model::kRowAttribute, model::kSavedAttribute});
   record.generation = stream.generation;
   record.shape_at = std::max(stream.looked_at, at + 1);
   record.expected = proof_->source.rows.rows;
@@ -183,15 +167,10 @@ MappingState::Step MappingState::Copy(const Stream& stream, MappingRecord record
 }
 
 // The stream may skip changes while the saved record needs a copy that has no snapshot yet.
-MappingState::Step MappingState::Suspend(const Stream& stream, const std::string& why,
-                                         Blindness blindness) {
+MappingState::Step MappingState::Suspend(const Stream& stream, const std::string& why) const {
   Step step;
-  if (!skipped_ && !why.empty() && record_.state != MappingRecord::State::kStopped) {
-    MappingRecord record = record_;
-    OpenGap(stream, blindness, record);
-    step = Copy(stream, std::move(record), why);
-    step.suspended_by = proof_;
-  }
+  if (!skipped_ && !why.empty() && record_.state != MappingRecord::State::kStopped)
+    step = Copy(stream, record_, why);
   step.suspends = true;
   return step;
 }
@@ -204,76 +183,6 @@ MappingState::Step MappingState::AlsoLead(const Names& attributes) const {
   return step;
 }
 
-// ---------------------- drafts that a repair doubts (client/hybrid/DESIGN.md "Blind repairs")
-
-Blindness MappingState::BlindnessOf(const Stream& stream) const {
-  if (!mapping_->EndsDrafts()) return Blindness::kNone;
-  if (record_.generation != stream.generation || record_.space != space_)
-    return Blindness::kAllRows;
-  if (NamesWithout(record_.once_seeded, SeededNames(*mapping_)) != record_.once_seeded)
-    return Blindness::kAllRows;  // A draft is back, and SQL may have written its column.
-  if (record_.gap.end != 0 && suspended_by_ == proof_) return Blindness::kNone;
-  const Blindness found = BlindnessSince(record_.fingerprint, *proof_, stream.is_empty);
-  const bool stopped = record_.state == MappingRecord::State::kStopped;
-  return stopped && found == Blindness::kNone ? Blindness::kLaterRows : found;
-}
-
-// The rows of a dump are no new ones. A restore can also cost the slot while its repair runs.
-uint32_t MappingState::RestoredBefore(const Stream& stream) const {
-  if (!bound() || !stream.restored_before || record_.space != space_) return 0;
-  const Replacement replacement = ReplacementSince(record_.fingerprint, *proof_);
-  const bool repairs = record_.doubts_drafts && record_.gap.first != 0;
-  if (replacement == Replacement::kOtherItems || (replacement == Replacement::kNone && !repairs))
-    return 0;
-  const uint32_t end = stream.restored_before(proof_->catalogue.families.front().table());
-  return replacement == Replacement::kTable || end == record_.gap.first ? end : 0;
-}
-
-// A new generation, or another table in Fastpath, leaves the old rows what they were.
-StreamGap::Scope MappingState::ScopeOf(const Stream& stream, Blindness blindness) const {
-  using enum StreamGap::Scope;
-  if (blindness == Blindness::kLaterRows) return kLaterRows;
-  if (!bound()) return kAllRows;
-  const Fingerprint& before = record_.fingerprint;
-  const bool returned =
-      NamesWithout(record_.once_seeded, SeededNames(*mapping_)) != record_.once_seeded;
-  if (!returned && BlindnessSince(before, *proof_, stream.is_empty) != Blindness::kAllRows)
-    return kLaterRows;
-  const bool unbroken =
-      record_.generation == stream.generation && record_.state != MappingRecord::State::kStopped;
-  return unbroken && BlindnessOfKeys(before, *proof_, stream.is_empty) == Blindness::kNone
-             ? kColumns
-             : kAllRows;
-}
-
-void MappingState::OpenGap(const Stream& stream, Blindness blindness, MappingRecord& record) {
-  if (blindness == Blindness::kNone || !mapping_->EndsDrafts()) return;
-  AdvanceKnownRows(stream);
-  const uint32_t first = record.doubts_drafts ? record.gap.first : known_before_;
-  const StreamGap earlier = record.gap;
-  record.gap = blindness == Blindness::kAllRows
-                   ? StreamGap{.first = RestoredBefore(stream), .loaded = true}
-                   : StreamGap{.first = first, .loaded = record.doubts_drafts && record.gap.loaded};
-  record.gap.scope = ScopeOf(stream, blindness);
-  record.gap.known = known_before_ != 0 ? known_before_ : known_earlier_;
-  if (record.doubts_drafts) {
-    if (record.gap.scope != earlier.scope) record.gap.scope = StreamGap::Scope::kAllRows;
-    record.gap.known = earlier.known;
-  }
-  record.doubts_drafts = true;
-}
-
-MappingState::Step MappingState::OnMissedRow(const Stream& stream, Lsn at) {
-  if (!TakesKeys() || at < record_.gap.end) return {};
-  MappingRecord record = record_;
-  OpenGap(stream, Blindness::kLaterRows, record);
-  const std::string why =
-      record.repair.empty() ? "the keys of some new rows are unknown" : record.repair;
-  Step step = Copy(stream, std::move(record), why, at);
-  step.suspends = suspended_;
-  return step;
-}
-
 // -------------------------------------------------------------------- the stream
 
 MappingState::Step MappingState::CopyAgain(const Stream& stream, const std::string& why,
@@ -283,7 +192,8 @@ MappingState::Step MappingState::CopyAgain(const Stream& stream, const std::stri
 
 // Waits are held also if the sweep cannot be saved, so the record changes at once.
 MappingState::Step MappingState::OnTruncate(const Stream& stream, const Position& position) {
-  truncated_until_ = kUntilSwept;
+  if (record_.drafts.adopts)
+    return OnMissedRows(stream, "its table was truncated", position.commit);
   const TruncateStep step =
       StepAtTruncate(record_, fits(), mapping_->query.has_value(), position.commit);
   if (step == TruncateStep::kNone) return {};
@@ -295,19 +205,11 @@ MappingState::Step MappingState::OnTruncate(const Stream& stream, const Position
   return {Step::Kind::kWantSweep, record_};
 }
 
-MappingState::Step MappingState::SaveTruncation(const Stream& stream) const {
-  if (!mapping_->EndsDrafts() || truncated_until_ == record_.TruncatedUntilIn(stream.generation))
-    return {};
-  Step step{Step::Kind::kSaveTruncatedUntil, record_};
-  step.record.truncated_until = {stream.generation, truncated_until_};
-  return step;
-}
-
 std::optional<MappingState::Step> MappingState::OnWithheldValue(const Stream& stream, Time now) {
   if (withheld_.empty() || !fits()) return Step();
   due_ = {};
   if (now < unready_since_ + kStreamAwaitsSearch) return std::nullopt;
-  return Suspend(stream, "a new column got values while its table was searched", Blindness::kNone);
+  return Suspend(stream, "a new column got values while its table was searched");
 }
 
 // ------------------------------------------------------------------ the backfill
@@ -328,9 +230,7 @@ std::optional<MappingState::Step> MappingState::OnFinish(const MappingRecord& jo
   MappingRecord done = record_;
   done.sweep = job.sweep;
   done.prefixes = PrefixesOf(*mapping_);
-  done.seeded = SeededNames(*mapping_);
-  done.doubts_drafts = false;
-  done.gap = {};
+  done.drafts = {.names = record_.drafts.names, .had_any = record_.drafts.had_any};
   done.led = proof_->rules->owned();  // All rows were written by today's rules.
   done.retired = RetiredAfter(record_, done.led);
   return Step{Step::Kind::kFinish, std::move(done)};

@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "client/hybrid/daemon/seeded_drafts.h"
 #include "client/hybrid/mapping/limits.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/projector/fingerprint.h"
@@ -22,7 +21,6 @@ namespace fastpath::hybrid {
 namespace {
 
 constexpr std::chrono::seconds kRefreshEvery{1};
-constexpr std::chrono::milliseconds kSaveKnownEvery{200};
 
 PostgresOptions EndedBy(PostgresOptions options, const std::stop_token& stop) {
   options.stop_token = stop;
@@ -63,12 +61,8 @@ Mappings::Mappings(const PairConfig& config, Modes modes, const PostgresOptions&
           },
           counters.notices) {
   stream_.is_empty = [this](const Family::Member& partition) { return survey_.IsEmpty(partition); };
-  stream_.restored_before = std::bind_front(&Survey::RestoredBefore, &survey_);
   stream_.has_items = [this](const Mapping& mapping) {
     return HasItems(client_, mapping.into).value_or(true);
-  };
-  stream_.has_served = [this](const Mapping& mapping, Lsn position) {
-    return waiting_.HasServed(mapping.name, position);
   };
   for (const Mapping& mapping : config.mappings) {
     if (FastpathLeads(modes_.Of(mapping.name).mode)) waiting_.Release(mapping.name);
@@ -128,16 +122,13 @@ absl::Status Mappings::CheckAnyFits() const {
       absl::StrCat("no mapping can run: ", entries_.front().problem().value_or(Hazard()).Text()));
 }
 
-absl::Status Mappings::Begin(const PairRecord& pair, bool new_pair, uint32_t unbroken_since,
-                             const PairRecord& earlier) {
+absl::Status Mappings::Begin(const PairRecord& pair, bool new_pair) {
   std::lock_guard looking(look_mutex_);
   {
     std::lock_guard lock(mutex_);
     stream_.generation = pair.generation;
     stream_.timeline = pair.timeline;
-    stream_.unbroken_since = unbroken_since;
     begins_new_pair_ = new_pair;
-    for (MappingState& entry : entries_) entry.OnEarlierStream(earlier.KnownFor(entry.name()));
     if (absl::Status status = StopForgotten(); !status.ok()) return status;
     // The daemon that was active until now may have saved more.
     if (absl::Status status = ReadRecords(); !status.ok()) return status;
@@ -174,14 +165,7 @@ absl::Status Mappings::StopForgotten() {
                                    [&](const MappingState& entry) { return entry.name() == name; });
     if (known) continue;
     if (absl::Status status = CheckModes(); !status.ok()) return status;
-    absl::StatusOr<std::optional<MappingRecord>> saved = records_.ReadMapping(name);
-    if (!saved.ok()) return saved.status();
     MappingRecord record;
-    if (*saved) {  // For its next name.
-      for (const MappingState& entry : entries_)
-        (*saved)->seeded = SeededOf(**saved, entry.mapping());
-      record.seeded = StillSeeded(**saved, stream_.unbroken_since);
-    }
     record.generation = stream_.generation;
     record.cause = cause::kLeft;
     record.reason =
@@ -235,12 +219,7 @@ absl::Status Mappings::LookLocked() {
     // A consent that stays allows only what the record has.
     if (entry->UseUpConsent()) EndConsent(records_, entry->name()).IgnoreError();
   }
-  const uint32_t oldest_open = survey_.oldest_open();
-  for (MappingState& entry : entries_) entry.NoteCleanLook(stream_, oldest_open);
-  SaveKnownRows();
   Tell();
-  for (MappingState& entry : entries_)  // After an error, the next look tries again.
-    Take(entry, entry.SaveTruncation(stream_)).IgnoreError();
   return status;
 }
 
@@ -248,6 +227,7 @@ absl::Status Mappings::LookLocked() {
 std::vector<MappingState*> Mappings::TakeFindings() {
   types_ = survey_.types();
   stream_.looked_at = survey_.position();
+  stream_.looked_us = survey_.time_us();
   highest_ = survey_.highest();
   std::vector<MappingState*> changed;
   for (size_t i = 0; i < entries_.size(); ++i) {
@@ -272,18 +252,6 @@ absl::Status Mappings::Judge(MappingState& entry) {
   return Take(entry, entry.Judge(stream_, record ? &*record : nullptr));
 }
 
-void Mappings::SaveKnownRows() {
-  if (Clock::now() - known_saved_at_ < kSaveKnownEvery) return;
-  std::map<std::string, uint32_t> known;
-  for (const MappingState& entry : entries_) {
-    if (entry.known_before() != 0) known[entry.name()] = entry.known_before();
-  }
-  if (known == known_saved_) return;
-  records_.NoteKnownRows(stream_.generation, known);
-  known_saved_ = std::move(known);
-  known_saved_at_ = Clock::now();
-}
-
 // ------------------------------------------------------------- saving and telling
 
 absl::Status Mappings::SaveRecord(const std::string& name, Step& step) {
@@ -292,13 +260,6 @@ absl::Status Mappings::SaveRecord(const std::string& name, Step& step) {
     case Step::Kind::kNone:
       break;
     case Step::Kind::kBegin:
-      // The latest look would not do: it may be older than the last row that the stream has missed.
-      if (step.LacksGapEnd()) {
-        absl::StatusOr<Survey::Present> now = survey_.AskPresent();
-        if (!now.ok()) return absl::UnavailableError(now.status().message());
-        record.gap.snapshot = std::move(now->snapshot);
-        record.gap.end = now->position;
-      }
       return records_.Begin(name, record);
     case Step::Kind::kStop:
       return records_.Stop(name, record);
@@ -310,8 +271,6 @@ absl::Status Mappings::SaveRecord(const std::string& name, Step& step) {
       return records_.Finish(name, record);
     case Step::Kind::kWantSweep:
       return records_.WantSweep(name, record.sweep.value_or(Position()));
-    case Step::Kind::kSaveTruncatedUntil:
-      return records_.SaveTruncatedUntil(name, record.truncated_until);
   }
   return absl::OkStatus();
 }
@@ -337,6 +296,8 @@ absl::Status Mappings::Take(MappingState& entry, Step step) {
     }
     if (!first) counters_.changes.BeginStream();  // Cached reports may be wrong, too.
     ++revision_;
+  } else if (kind == Step::Kind::kFinish || kind == Step::Kind::kWantSweep) {
+    ++revision_;  // The stream's bindings tell whether a copy runs.
   }
   return absl::OkStatus();
 }
@@ -359,14 +320,12 @@ void Mappings::Tell() {
   for (MappingState& entry : entries_) {
     const std::string& name = entry.name();
     const MappingRecord& record = entry.record();
-    const MappingState::Report report = entry.MakeReport(stream_, Clock::now(), ++last_number);
+    const MappingState::Report report = entry.MakeReport(Clock::now(), ++last_number);
     counts.Add(record, entry.mapping().atomic);
     if (report.skipped) skipped[name] = *report.skipped;
     rows[name] = std::max(record.rows, record.expected);
     warnings.insert(warnings.end(), report.warnings.begin(), report.warnings.end());
     if (report.open_copy != 0) open_copies_.push_back(OpenCopyOf(entry, report.open_copy));
-    counters_.deletions.SetTruncatedUntil(name, report.truncated_until);
-    counters_.deletions.SetDoubted(name, record.doubts_drafts);
     if (report.waits == Waits::kHold) {
       waiting_.Hold(name, report.why, report.open_copy, record.space);
     } else if (report.waits == Waits::kRefuse) {

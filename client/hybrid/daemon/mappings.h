@@ -40,7 +40,6 @@
 #include "client/hybrid/projector/counters.h"
 #include "client/hybrid/projector/fingerprint.h"
 #include "client/hybrid/projector/restores.h"
-#include "client/hybrid/projector/seeds.h"
 #include "client/hybrid/rows/binding.h"
 #include "client/hybrid/setup/shared_tables.h"
 #include "client/hybrid/state/mode.h"
@@ -58,10 +57,7 @@ class Mappings {
   // mapping can run or one needs consent.
   absl::Status Publish(bool new_pair);
   // Prepares Fastpath's tables, and notes what must be copied. FailedPrecondition: as Publish.
-  // PostgreSQL has lost no commit since the generation `unbroken_since`. `earlier` is the
-  // pair's record before this stream, or empty if it is from another history.
-  absl::Status Begin(const PairRecord& pair, bool new_pair, uint32_t unbroken_since,
-                     const PairRecord& earlier);
+  absl::Status Begin(const PairRecord& pair, bool new_pair);
   // Looks at the catalogue again. Afterwards the room's holds cover every earlier change.
   absl::Status Look();
   // The mappings that Begin has found missing in the file.
@@ -71,10 +67,10 @@ class Mappings {
   void Close() { closed_.request_stop(); }
 
   // --- for the stream
-  // A mapping that leaves the rows to its copy, but needs the keys of new ones.
+  // A mapping that leaves the rows to its copy, but needs their keys.
   struct KeyTaker {
     BindingPtr keys;
-    std::shared_ptr<const DoubtedDrafts> drafts;  // A new row replaces these.
+    BindingPtr adopter;  // The binding of its copy, if that adopts items.
   };
   struct Bindings {
     std::vector<BindingPtr> list;
@@ -94,11 +90,8 @@ class Mappings {
   absl::Status OnTruncate(const std::string& name, const Position& position);
   // True: a copy will bring the mapping's commits up to `at`, so its backlog can be dropped.
   absl::StatusOr<bool> CopyAgain(const std::string& name, const std::string& why, Lsn at);
-  // The key of a new row up to `at` will not reach the seeder. Saves that a copy must doubt
-  // drafts.
-  absl::Status MissNewRow(const std::string& name, Lsn at);
-  // Tells the waiting programs that searches of earlier streams may have seen every commit until
-  // now (projector/look_aheads.h). Call it before the stream serves a position.
+  // Tells the waiting programs that searches and rereads of earlier streams may have seen every
+  // commit until now (projector/look_aheads.h). Call it before the stream serves a position.
   void NoteEarlierSearches();
   // The next three never wait for Fastpath or PostgreSQL.
   // For each mapping, the position before which a copy brings the commits. A stopped one has:
@@ -141,7 +134,8 @@ class Mappings {
   absl::Status Finish(const Job& job);
   // Begins a copy of a live mapping, as `backfill` does. Waits go on meanwhile.
   absl::Status Refresh(const std::string& name, const std::string& why);
-  std::vector<BindingPtr> Live();  // The mappings with nothing left to copy.
+  std::vector<BindingPtr> Live();        // The mappings with nothing left to copy.
+  std::vector<BindingPtr> WithDrafts();  // The mappings with drafts that fit their tables.
   std::vector<OpenCopyPtr> OpenCopies();
 
  private:
@@ -179,7 +173,6 @@ class Mappings {
   absl::Status NoteRetired(MappingState& entry, const api::Table& restored);
   absl::StatusOr<std::optional<MappingRecord>> NoteRenamed(const MappingState& entry);
   absl::Status Judge(MappingState& entry);
-  void SaveKnownRows();
   absl::Status Take(MappingState& entry, Step step);  // Saves the step, and then applies it.
   absl::Status TakeAndTell(MappingState& entry, Step step);
   absl::Status SaveRecord(const std::string& name, Step& step);
@@ -222,8 +215,6 @@ class Mappings {
   std::map<std::string, std::pair<size_t, Clock::time_point>> sweeping_;
   bool begins_new_pair_ = false;
   Clock::time_point refreshed_{};
-  std::map<std::string, uint32_t> known_saved_;
-  Clock::time_point known_saved_at_{};
   SharedTables shared_;
   RecoverableTables recoverable_{records_};
   Preparations preparations_{client_, [this](const api::Table&) { return CheckModes(); }};

@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "client/hybrid/daemon/mappings.h"
-#include "client/hybrid/daemon/seeded_drafts.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -36,9 +35,6 @@ OpenCopyPtr Mappings::OpenCopyOf(const MappingState& entry, uint64_t number) con
       .since = std::max(Position{stream_.generation, record.shape_at, 0}, entry.truncated()),
       .sweep = record.sweep,
       .prefixes = record.prefixes};
-  if (entry.mapping().EndsDrafts() && record.doubts_drafts)
-    copy.cause.doubted = ReplaceableDrafts(entry.mapping(), record);
-  copy.cause.vouches = copy.cause.doubted != nullptr;
   return std::make_shared<const OpenCopy>(std::move(copy));
 }
 
@@ -169,14 +165,22 @@ absl::Status Mappings::Save(Job& job) {
   return Take(entry, *std::move(step));
 }
 
+// After an adoption, a look ends the table's `adopting` before waits are released.
 absl::Status Mappings::Finish(const Job& job) {
-  std::lock_guard lock(mutex_);
+  std::lock_guard looking(look_mutex_);
+  std::unique_lock lock(mutex_);
   MappingState& entry = Find(job.name());
   std::optional<Step> step = entry.OnFinish(job.record);
   if (!step) return OutOfDate();
+  const bool adopted = entry.Adopts();
   if (absl::Status status = Take(entry, *std::move(step)); !status.ok()) return status;
+  if (adopted) {
+    refreshed_ = {};
+    lock.unlock();
+    if (absl::Status status = LookLocked(); status.ok()) return status;
+    lock.lock();
+  }
   Tell();
-  Take(entry, entry.SaveTruncation(stream_)).IgnoreError();  // The next look tries again.
   return absl::OkStatus();
 }
 
@@ -187,6 +191,15 @@ absl::Status Mappings::Refresh(const std::string& name, const std::string& why) 
   record.sweep = std::max(record.sweep, {Position{stream_.generation}});
   spdlog::info("backfill_needed mapping={} reason=\"{}\"", name, why);
   return records_.Begin(name, record);  // The next look finds it.
+}
+
+std::vector<BindingPtr> Mappings::WithDrafts() {
+  std::lock_guard lock(mutex_);
+  std::vector<BindingPtr> bindings;
+  for (const MappingState& entry : entries_) {
+    if (entry.mapping().has_drafts() && entry.fits()) bindings.push_back(BindCopy(entry));
+  }
+  return bindings;
 }
 
 std::vector<BindingPtr> Mappings::Live() {

@@ -18,6 +18,16 @@ void TellOfTable(Notices& notices, const Mapping& mapping, const std::string& wo
   notices.Fail(mapping.name, text);
 }
 
+// Two mappings may also fill different attributes of the same items.
+bool IsSuccessor(const MappingState& entry, const Fingerprint& now, const MappingRecord& former) {
+  const auto items = former.fingerprint.facts.find("items");
+  const bool same_items =
+      items != former.fingerprint.facts.end() && items->second == now.facts.at("items");
+  const bool overlaps = NamesWithout(former.led, entry.proof()->rules->owned()) != former.led ||
+                        (former.drafts.had_any && entry.mapping().has_drafts());
+  return former.fingerprint.shape == now.shape || (same_items && overlaps);
+}
+
 }  // namespace
 
 // The stream of a quiet table would not notice that its items are gone.
@@ -29,6 +39,12 @@ absl::Status Mappings::NoteLostTargets() {
     const auto table = std::ranges::find(*tables, entry.mapping().into, &api::Table::name);
     if (entry.OnListed(table == tables->end() ? nullptr : &*table)) ++revision_;
     if (entry.awaits_restore() && recoverable_.Check(entry.mapping().into, *tables).ok())
+      entry.Reconsider();
+    const auto adopts = [&](const MappingState& each) {
+      return each.mapping().into == entry.mapping().into && each.Adopts();
+    };
+    if (table != tables->end() && table->write_behind().adopting() && entry.fits() &&
+        std::ranges::none_of(entries_, adopts))
       entry.Reconsider();
   }
   return absl::OkStatus();
@@ -85,16 +101,16 @@ absl::Status Mappings::NoteRestored(const std::string& table,
   return absl::OkStatus();
 }
 
-// A mapping that comes while one of its shape leaves is the same under another name. Returns the
-// record of that name.
+// A mapping that comes while one with the same items leaves is that one under another name. Returns
+// the record of that name.
 absl::StatusOr<std::optional<MappingRecord>> Mappings::NoteRenamed(const MappingState& entry) {
   if (left_.empty() || !entry.MayBeRenamed()) return std::nullopt;
   const auto left = records_.ReadMappings(left_);
   if (!left.ok()) return left.status();
-  const std::string shape = FingerprintOf(*entry.proof(), stream_.timeline).shape;
+  const Fingerprint now = FingerprintOf(*entry.proof(), stream_.timeline);
   for (size_t i = 0; i < left_.size(); ++i) {
     const std::optional<MappingRecord>& former = (*left)[i];
-    if (!former || former->fingerprint.shape != shape) continue;
+    if (!former || !IsSuccessor(entry, now, *former)) continue;
     const absl::Status noted = NoteAdoption(records_, entry.name(), {.former = left_[i]});
     if (!noted.ok()) return noted;
     return former;

@@ -7,7 +7,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/daemon/mappings.h"
-#include "client/hybrid/daemon/seeded_drafts.h"
 #include "client/hybrid/mapping/owners.h"
 #include "client/hybrid/workers/worker.h"
 
@@ -18,6 +17,8 @@ namespace {
 constexpr std::chrono::seconds kVisibleLimit{3};
 constexpr std::chrono::milliseconds kVisiblePause{5};
 
+constexpr char kNoKeys[] = "the keys of some changed rows are unknown";
+
 absl::Status NotJudged(const std::string& name) {
   return absl::UnavailableError(
       absl::StrCat("the tables of mapping ", name, " have changed, and Fastpath has not saved it"));
@@ -25,24 +26,15 @@ absl::Status NotJudged(const std::string& name) {
 
 }  // namespace
 
-absl::Status Mappings::MissNewRow(const std::string& name, Lsn at) {
-  std::lock_guard lock(mutex_);
-  MappingState& entry = Find(name);
-  return entry.judged() ? TakeAndTell(entry, entry.OnMissedRow(stream_, at)) : NotJudged(name);
-}
-
 absl::Status Mappings::AddKeyTakers(const Relation& relation, Lsn at, Bindings& bindings) {
   for (MappingState& entry : entries_) {
     if (!entry.TakesKeys() || !entry.SkipsRows(at) || !entry.proof()->PlaceOf(relation.id))
       continue;
     if (BindingPtr keys = BindKeys(entry, entry.proof()->Amended(0, relation))) {
-      bindings.key_takers.push_back(
-          {std::move(keys), ReplaceableDrafts(entry.mapping(), entry.record())});
-    } else if (absl::Status status = TakeAndTell(entry, entry.OnMissedRow(stream_, at));
+      bindings.key_takers.push_back({std::move(keys), entry.Adopts() ? BindCopy(entry) : nullptr});
+    } else if (absl::Status status = TakeAndTell(entry, entry.OnMissedRows(stream_, kNoKeys, at));
                !status.ok()) {
       return status;
-    } else if (at < entry.record().gap.end) {  // A later row needs a new doubt.
-      bindings.until = std::min(bindings.until, entry.record().gap.end);
     }
   }
   return absl::OkStatus();
@@ -129,7 +121,7 @@ absl::Status Mappings::OnPartition(uint32_t table, const Relation& partition,
   for (MappingState& entry : entries_) {  // The partition's own identity may hide a changed key.
     if (!status.ok() || !entry.TakesKeys() || !entry.SkipsRows(transaction.commit)) continue;
     if (entry.proof()->PlaceOf(table) && BindKeys(entry, partition) == nullptr)
-      status = TakeAndTell(entry, entry.OnMissedRow(stream_, transaction.commit));
+      status = TakeAndTell(entry, entry.OnMissedRows(stream_, kNoKeys, transaction.commit));
   }
   return status;
 }
@@ -140,7 +132,7 @@ absl::Status Mappings::OnTruncate(const std::string& name, const Position& posit
   if (!entry.judged()) return NotJudged(name);
   const absl::Status status = Take(entry, entry.OnTruncate(stream_, position));
   Tell();
-  return status.ok() ? Take(entry, entry.SaveTruncation(stream_)) : status;
+  return status;
 }
 
 absl::StatusOr<bool> Mappings::CopyAgain(const std::string& name, const std::string& why, Lsn at) {
@@ -148,10 +140,10 @@ absl::StatusOr<bool> Mappings::CopyAgain(const std::string& name, const std::str
   MappingState& entry = Find(name);
   if (entry.absent()) return false;
   if (!entry.judged()) return NotJudged(name);
-  if (entry.SkipsRows(at)) return true;
-  const absl::Status status = Take(entry, entry.CopyAgain(stream_, why, at));
+  absl::Status status = TakeAndTell(entry, entry.OnMissedRows(stream_, why, at));
+  if (status.ok() && !entry.SkipsRows(at))
+    status = TakeAndTell(entry, entry.CopyAgain(stream_, why, at));
   if (!status.ok()) return status;
-  Tell();
   return true;
 }
 
@@ -163,7 +155,7 @@ std::map<std::string, Lsn> Mappings::Skipped() {
 void Mappings::NoteEarlierSearches() {
   std::lock_guard lock(mutex_);
   for (const MappingState& entry : entries_) {
-    if (!entry.mapping().query) continue;
+    if (!entry.mapping().query && !entry.mapping().has_drafts()) continue;
     waiting_.LookedAhead(entry.name(), {.end = stream_.looked_at, .depth = 1});
   }
 }
@@ -229,8 +221,15 @@ std::shared_ptr<Binding> Mappings::WithRetired(const MappingState& entry, BoundM
         retired, [&](const std::string& name) { return Has(other.proof()->rules->owned(), name); });
   }
   rules.Retire(retired);
+  rules.SetDraftCopy(entry.CopyOfDrafts());
   return std::make_shared<Binding>(
-      Binding{std::move(rules), relation, entry.proof()->source.plan, {}, entry.table_has_ttl()});
+      Binding{std::move(rules),
+              relation,
+              entry.proof()->source.plan,
+              {},
+              entry.table_has_ttl(),
+              entry.record().drafts.doubted_us,
+              entry.proof()->catalogue.families.front().partitioned()});
 }
 
 }  // namespace fastpath::hybrid

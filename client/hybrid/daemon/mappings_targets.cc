@@ -128,8 +128,10 @@ absl::Status Mappings::PrepareTable(const std::string& table, const std::vector<
   for (MappingState* const entry : entries) {
     if (status.ok() && there != known.end())
       status = Take(*entry, entry->AlsoLead(FormerDrafts(*there, *entry)));
-    mappings.push_back(std::make_shared<Binding>(
-        Binding{*entry->proof()->rules, entry->proof()->source.rows.relation}));
+    entry->WeighAdoption(stream_, there == known.end() ? nullptr : &*there);
+    Binding binding{*entry->proof()->rules, entry->proof()->source.rows.relation};
+    binding.mapping.SetDraftCopy({.adopts = entry->Adopts()});
+    mappings.push_back(std::make_shared<Binding>(std::move(binding)));
   }
   if (status.ok()) status = NoteRestored(table, known);
   if (status.ok()) status = preparations_.Prepare(mappings, kept, known, until);

@@ -1,5 +1,5 @@
-// A fresh mapping that lacks only its copy or its sweep. The stream keeps each of its items current
-// once that item is right. Immutable.
+// A mapping with barriers that lacks only its copy or its sweep. The stream keeps each of its items
+// current once that item is right. Immutable.
 #pragma once
 
 #include <cstdint>
@@ -9,7 +9,6 @@
 #include <vector>
 
 #include "client/hybrid/projector/proof.h"
-#include "client/hybrid/projector/seeds.h"
 #include "client/hybrid/rows/binding.h"
 
 namespace fastpath::hybrid {
@@ -25,7 +24,6 @@ struct OpenCopy {
   // These two are as in its MappingRecord.
   std::optional<Position> sweep;
   std::vector<std::string> prefixes;
-  SeedCause cause = {};
 
   const Mapping& mapping() const { return binding->mapping.mapping(); }
 };

@@ -17,7 +17,6 @@
 #include "client/hybrid/setup/shared_tables.h"
 #include "client/hybrid/state/definition.h"
 #include "client/hybrid/state/mode.h"
-#include "client/hybrid/state/replaced_drafts.h"
 #include "client/hybrid/workers/worker.h"
 #include "client/hybrid/write_behind/end_drafts.h"
 #include "partition/model/json.h"
@@ -86,14 +85,7 @@ absl::Status AddSavedWarnings(Records& records, std::vector<std::string>& warnin
   const absl::StatusOr<PairDefinition> definition = ReadDefinition(records);
   if (!definition.ok()) return definition.status();
   for (std::string& warning : definition->Warnings()) warnings.push_back(std::move(warning));
-  const absl::StatusOr<uint64_t> replaced = CountReplacedDrafts(records.client(), records.pair());
-  if (replaced.value_or(0) > 0) {
-    warnings.push_back(absl::StrCat(
-        "within the last day a repair has replaced drafts by their columns (items: ", *replaced,
-        "), since their rows may have been deleted. `fastpath-pair owed --ended` prints the "
-        "drafts"));
-  }
-  return replaced.status();
+  return absl::OkStatus();
 }
 
 absl::Status AddFileWarnings(Records& records, const PairConfig& config, const std::string& file,
@@ -176,7 +168,21 @@ absl::Status ReadOwing(client::Client& client, const PairConfig& config, PairSta
   return absl::OkStatus();
 }
 
-client::Item KeyItemOf(const api::Table& table, const client::Key& key) {
+// The daemon counts them too, for a caller that cannot reach PostgreSQL.
+void ReadEndedDrafts(const PairConfig& config, PairStatus& status) {
+  if (!HasDrafts(config.mappings)) return;
+  absl::StatusOr<Postgres> postgres =
+      Postgres::Connect({config.postgres.url, config.postgres.password_file});
+  if (!postgres.ok()) return;
+  const absl::StatusOr<EndedCounts> counts = CountEnded(*postgres, config.mappings);
+  if (!counts.ok()) return;
+  status.ended = *counts;
+  std::vector<std::string>& warnings = status.bulletin.warnings;
+  std::erase_if(warnings, [](const std::string& each) { return each.starts_with(kHeldWarning); });
+  if (counts->held > 0) warnings.push_back(HeldWarning(counts->held));
+}
+
+client::Item NamedKeyOf(const api::Table& table, const client::Key& key) {
   client::Item item;
   item.Set(table.partition_key().name(), key.partition);
   if (key.sort) item.Set(table.sort_key().name(), *key.sort);
@@ -194,7 +200,7 @@ std::string OwingLines(const OwingTable& owing) {
   text += "\n";
   for (const RefusedRow& row : owing.refused) {
     model::JsonWriter key;
-    key.Item(KeyItemOf(owing.table, row.key), model::Dialect::kPlain);
+    key.Item(NamedKeyOf(owing.table, row.key), model::Dialect::kPlain);
     absl::StrAppend(&text, "  ", key.Take(), " is refused: ", Printable(row.reason), "\n");
   }
   if (refused > owing.refused.size()) {
@@ -212,7 +218,7 @@ void AddOwing(model::JsonWriter& json, const OwingTable& owing) {
   AddNumber(json, "refused", owing.backlog.has_value(), backlog.aside);
   json.Name("refused_rows").BeginArray();
   for (const RefusedRow& row : owing.refused) {
-    json.BeginObject().Name("key").Item(KeyItemOf(owing.table, row.key), model::Dialect::kTyped);
+    json.BeginObject().Name("key").Item(NamedKeyOf(owing.table, row.key), model::Dialect::kTyped);
     json.Name("refusal").String(row.reason).EndObject();
   }
   json.EndArray();
@@ -224,7 +230,11 @@ void AddOwing(model::JsonWriter& json, const OwingTable& owing) {
 
 bool PairStatus::healthy() const {
   if (sql && (only_sql || !sql->healthy())) return sql->healthy();
-  return bulletin.following && bulletin.warnings.empty() && bulletin.lag_ms < kFarBehindUs / 1000 &&
+  const auto refuses = [](const OwingTable& each) {
+    return each.backlog && each.backlog->aside > 0;
+  };
+  return bulletin.following && bulletin.warnings.empty() && std::ranges::none_of(owing, refuses) &&
+         !bulletin.write_behind_fails && bulletin.lag_ms < kFarBehindUs / 1000 &&
          std::ranges::none_of(mappings, [](const MappingStatus& mapping) {
            return mapping.state == "stopped" || mapping.state == "repairing" ||
                   mapping.set_aside > 0 ||
@@ -260,6 +270,7 @@ absl::StatusOr<PairStatus> ReadPairStatus(client::Client& client, const PairConf
                                ErrorOf(status.bulletin, names[i]),
                                config.mappings[i].atomic && !led});
   }
+  ReadEndedDrafts(config, status);
   status.owing_unread = Words(ReadOwing(client, config, status));
   return status;
 }
@@ -272,6 +283,7 @@ std::string TextOf(const PairStatus& status) {
   if (const auto error = ErrorOf(bulletin, "")) text += ErrorLine(*error);
   for (const std::string& warning : bulletin.warnings)
     absl::StrAppend(&text, "WARNING ", warning, "\n");
+  if (bulletin.write_behind_fails) text += "WARNING write-behind fails; see its last error\n";
   text += "\n";
   int width = 0;
   for (const MappingStatus& mapping : status.mappings) {
@@ -287,6 +299,10 @@ std::string TextOf(const PairStatus& status) {
       absl::StrAppendFormat(&text, "%*s  %s", width, "", ErrorLine(*mapping.error));
   }
   for (const OwingTable& owing : status.owing) text += OwingLines(owing);
+  if (status.ended && status.ended->all > 0) {
+    absl::StrAppend(&text, "\nended drafts: ", status.ended->all,
+                    "; `fastpath-pair owed --ended` prints them\n");
+  }
   if (!status.owing_unread.empty()) {
     absl::StrAppend(
         &text, "\nit is unknown whether PostgreSQL has refused rows: ", status.owing_unread, "\n");
@@ -321,6 +337,8 @@ std::string JsonOf(const PairStatus& status) {
   json.EndArray().Name("write_behind").BeginArray();
   for (const OwingTable& owing : status.owing) AddOwing(json, owing);
   json.EndArray().Name("write_behind_unread").String(status.owing_unread);
+  AddNumber(json, "ended_drafts", status.ended.has_value(),
+            status.ended.value_or(EndedCounts()).all);
   if (status.sql) AddSqlReport(json.Name("sql"), *status.sql);
   return json.EndObject().Take() + "\n";
 }

@@ -17,6 +17,7 @@
 #include "client/hybrid/sql/report.h"
 #include "client/hybrid/state/records.h"
 #include "client/hybrid/write_behind/backlog.h"
+#include "client/hybrid/write_behind/ended_table.h"
 
 namespace fastpath::hybrid {
 
@@ -42,9 +43,9 @@ struct PairStatus {
   std::string active;  // Describes the active daemon. Empty: there is none.
   Bulletin bulletin;   // Not `following` without fresh news from an active daemon.
   std::vector<MappingStatus> mappings;
-  std::optional<SqlReport> sql;  // If the file has [sql].
-  bool only_sql = false;         // It has no mappings, so nothing else was read.
-  // These two do not count for `healthy`, which is about the items.
+  std::optional<SqlReport> sql;      // If the file has [sql].
+  bool only_sql = false;             // It has no mappings, so nothing else was read.
+  std::optional<EndedCounts> ended;  // Absent: they were not read.
   std::vector<OwingTable> owing;
   std::string owing_unread;  // Why `owing` is incomplete. Empty: it is complete.
 

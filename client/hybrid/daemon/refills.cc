@@ -67,15 +67,22 @@ absl::StatusOr<std::vector<client::Key>> Refills::StillMissing(
 absl::Status Refills::Serve(const BindingPtr& binding, const std::vector<std::string>& requests) {
   absl::StatusOr<std::vector<client::Key>> keys = StillMissing(binding, requests);
   if (!keys.ok() || keys->empty()) return keys.status();
-  absl::StatusOr<SlotSnapshot> snapshot = OpenSlotSnapshot(postgres_, kRefillSnapshotLimit);
+  return Refill(binding, *keys, worker_.token());
+}
+
+absl::Status Refills::Refill(const BindingPtr& binding, const std::vector<client::Key>& keys,
+                             const std::stop_token& stop) {
+  PostgresOptions options = postgres_;
+  options.stop_token = stop;
+  absl::StatusOr<SlotSnapshot> snapshot = OpenSlotSnapshot(options, kRefillSnapshotLimit);
   if (!snapshot.ok()) return snapshot.status();
-  const GiveWay give_way(postgres_, snapshot->postgres);
+  const GiveWay give_way(options, snapshot->postgres);
   const Position position{generation_, snapshot->position, 0};
   if (absl::Status status = records_.NoteSnapshot(position); !status.ok()) return status;
   absl::Status status = PrepareToFetch(snapshot->postgres, kRefillSnapshotLimit);
   absl::Status unread;
-  const CopyRows rows{projector_, binding, position, worker_.token()};
-  for (std::span<const client::Key> left = *keys; status.ok() && !left.empty();) {
+  const CopyRows rows{projector_, binding, position, stop};
+  for (std::span<const client::Key> left = keys; status.ok() && !left.empty();) {
     const size_t count = std::min(left.size(), kFetchKeysLimit);
     absl::StatusOr<FetchedRows> fetched = FetchRows(snapshot->postgres, binding, left.first(count));
     if (!fetched.ok()) return fetched.status();

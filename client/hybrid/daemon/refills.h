@@ -19,6 +19,10 @@ class Refills {
   Refills(const PostgresOptions& postgres, client::Client& client, const std::string& pair,
           Mappings& mappings, Projector& projector, uint32_t generation);
 
+  // Gives the rows of these keys to the projector. Any thread may call it, for a live mapping.
+  absl::Status Refill(const BindingPtr& binding, const std::vector<client::Key>& keys,
+                      const std::stop_token& stop);
+
  private:
   void Run(const std::stop_token& stop);
   absl::StatusOr<std::vector<client::Key>> StillMissing(const BindingPtr& binding,

@@ -67,7 +67,7 @@ Rounds::Rounds(const PostgresOptions& postgres, std::string slot, client::Client
 void Rounds::Use(const std::vector<Mapping>& mappings) {
   std::map<std::string, std::vector<std::string>> names;
   for (const Mapping& mapping : mappings) {
-    if (mapping.fresh) names[mapping.into].push_back(mapping.name);
+    if (mapping.HasBarriers()) names[mapping.into].push_back(mapping.name);
   }
   std::lock_guard lock(mutex_);
   for (auto& [name, table] : tables_) table.mappings = nullptr;
@@ -77,6 +77,11 @@ void Rounds::Use(const std::vector<Mapping>& mappings) {
   if (names.empty() || std::exchange(started_, true)) return;
   worker_.Start([this](const std::stop_token& stop) { Run(stop); });
   index_worker_.Start([this](const std::stop_token& stop) { JudgeIndexes(stop); });
+}
+
+void Rounds::UseMissingRows(MissingRows* rows) {
+  std::lock_guard lock(mutex_);
+  missing_rows_ = rows;
 }
 
 void Rounds::Stop() {
@@ -186,6 +191,10 @@ void Rounds::Fill(const std::string& table, Ask ask, const api::RelayResult::Key
   ask.keys = {ReachesOf(keyed.request())};
   if (requests::NamesRange(keyed.request())) ask.form = AskForm::kRange;
   if (requests::NamesTerms(keyed.request())) ask.form = AskForm::kIndex;
+  if (keyed.request().needs_rows()) {
+    ask.form = AskForm::kRows;
+    ask.rows.emplace_back(keyed.request().keys().begin(), keyed.request().keys().end());
+  }
   if (keyed.request().by_key() && ask.form != AskForm::kIndex)
     ask.reads = ReadHashesOfKeys(ask.keys.front());
   // Nothing is filled, so it does not pass during a copy.
@@ -226,6 +235,7 @@ void Rounds::AddAskLocked(const std::string& table, const Ask& ask) {
     known.came = std::min(known.came, ask.came);
     known.only.insert(known.only.end(), ask.only.begin(), ask.only.end());
     known.keys.insert(known.keys.end(), ask.keys.begin(), ask.keys.end());
+    known.rows.insert(known.rows.end(), ask.rows.begin(), ask.rows.end());
     if (ask.form == AskForm::kReads)
       known.reads.insert(known.reads.end(), ask.reads.begin(), ask.reads.end());
   }
@@ -374,6 +384,7 @@ void Rounds::OnVerdict(const std::string& table, const MappingNames& mappings, c
   if (verdict.kind == WaitRoom::Verdict::Kind::kFailed) {
     return Fail(table, ask, verdict.reason, verdict.why);
   }
+  if (ask.form == AskForm::kRows) return AnswerForRows(table, mappings, ask, verdict.space);
   api::RelayRequest answer;
   answer.mutable_pass()->set_space(verdict.space);
   const std::optional<std::vector<uint64_t>> aside = projector_.HashesSetAside(*mappings);
@@ -389,6 +400,26 @@ void Rounds::OnVerdict(const std::string& table, const MappingNames& mappings, c
   answer.mutable_pass()->set_only_reads(verdict.only_keys && ask.form == AskForm::kReads);
   answer.mutable_pass()->mutable_open()->Add(verdict.open.begin(), verdict.open.end());
   Answer(table, verdict.only_keys ? ask : Ask{ask.barrier, ask.came}, std::move(answer));
+}
+
+void Rounds::AnswerForRows(const std::string& table, const MappingNames& mappings, const Ask& ask,
+                           uint32_t space) {
+  const auto meets = [&](const ReadReach& key) { return projector_.MeetsSetAside(*mappings, key); };
+  for (size_t i = 0; i < ask.only.size(); ++i) {
+    const Ask one{ask.barrier, ask.came, {ask.only[i]}};
+    if (std::ranges::any_of(ask.keys[i], meets)) {
+      Fail(table, one, api::NotFresh::SET_ASIDE, kMeetsRowSetAside);
+      continue;
+    }
+    const auto done = [this, table, one, space](const absl::Status& status) {
+      if (!status.ok()) return Fail(table, one, api::NotFresh::LAG, Words(status));
+      api::RelayRequest answer;
+      answer.mutable_pass()->set_space(space);
+      Answer(table, one, std::move(answer));
+    };
+    std::lock_guard lock(mutex_);
+    if (missing_rows_ != nullptr) missing_rows_->Add({table, ask.rows[i], done});
+  }
 }
 
 void Rounds::AnswerByKeys(const std::string& table, const MappingNames& mappings, const Ask& ask,

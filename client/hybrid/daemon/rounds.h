@@ -3,7 +3,8 @@
 // barriers that came before it began. Each is answered once its table has the commits up to there.
 // The same round trip runs the watches of the asked mappings (catalogue_watch.h).
 // A barrier with keys also joins a later round, once its keys are filled. A barrier with `reads`
-// or `by_key` needs only the commits of its own items.
+// or `by_key` needs only the commits of its own items. One with `needs_rows` then goes to
+// missing_rows.h.
 //
 // Threads: any; rounds and reads of indexes each have one of their own. Ownership: Stop comes
 // first, then the client ends, then this. The other references outlive it.
@@ -27,6 +28,7 @@
 #include "client/client.h"
 #include "client/hybrid/daemon/asked_keys.h"
 #include "client/hybrid/daemon/catalogue_watch.h"
+#include "client/hybrid/daemon/missing_rows.h"
 #include "client/hybrid/daemon/wait_room.h"
 #include "client/hybrid/mapping/pair_config.h"
 #include "client/hybrid/postgres/postgres.h"
@@ -41,7 +43,9 @@ class Rounds {
   Rounds(const PostgresOptions& postgres, std::string slot, client::Client& client, WaitRoom& room,
          AskedKeys& keys, Projector& projector, Counters& counters);
 
-  // Serves the tables of those with `fresh`. Call it while no stream is open.
+  // Null when the stream ends. Afterwards the former one is no longer used.
+  void UseMissingRows(MissingRows* rows);
+  // Serves the tables of those that have barriers. Call it while no stream is open.
   void Use(const std::vector<Mapping>& mappings);
   // Polls the relays now, if the daemon is active. The rounds' thread does so too, a little later.
   void BeginPolls();
@@ -50,7 +54,7 @@ class Rounds {
  private:
   using Clock = std::chrono::steady_clock;
   using MappingNames = std::shared_ptr<const std::vector<std::string>>;
-  enum class AskForm : uint8_t { kPlain, kRange, kIndex, kReads };
+  enum class AskForm : uint8_t { kPlain, kRange, kIndex, kReads, kRows };
   // A table's barriers up to this number.
   struct Ask {
     api::RelayResult barrier;
@@ -61,6 +65,7 @@ class Rounds {
     AskForm form = AskForm::kPlain;                 // Each of `only` has it.
     Clock::time_point round = {};                   // Its last round began then.
     std::vector<uint64_t> reads = {};               // As in WaitRoom::Barrier.
+    std::vector<std::vector<api::Key>> rows = {};   // With kRows: for each of `only`.
   };
   // Asks can share an answer if they agree in the table, in having keys, in `form` and in `filled`.
   // Those that wait for their `reads` must also agree in these, so that they wait for no others.
@@ -107,6 +112,8 @@ class Rounds {
   void Postpone(const Asks& asks);
   void OnVerdict(const std::string& table, const MappingNames& mappings, const Ask& ask,
                  const WaitRoom::Verdict& verdict);
+  void AnswerForRows(const std::string& table, const MappingNames& mappings, const Ask& ask,
+                     uint32_t space);
   // For ranges, and for a table with more rows set aside than an answer can name.
   void AnswerByKeys(const std::string& table, const MappingNames& mappings, const Ask& ask,
                     api::RelayRequest pass);
@@ -133,6 +140,7 @@ class Rounds {
   std::mutex mutex_;  // Taken after the room's.
   std::condition_variable_any asked_;
   std::map<std::string, Table> tables_;
+  MissingRows* missing_rows_ = nullptr;
   Asks asks_;  // For the next round.
   std::condition_variable_any index_asked_;
   std::deque<IndexAsk> index_asks_;

@@ -1,13 +1,16 @@
 #include "client/hybrid/daemon/survey.h"
 
+#include <spdlog/spdlog.h>
+
 #include <algorithm>
 #include <set>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "client/hybrid/postgres/restored_rows.h"
+#include "client/hybrid/modes/draft_guards.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/projector/reread.h"
+#include "client/hybrid/rows/births.h"
 #include "client/hybrid/state/left_columns.h"
 #include "client/hybrid/state/renamed_secrets.h"
 
@@ -26,14 +29,22 @@ absl::Status LimitLockWaits(Postgres& postgres, int limit_ms) {
       .status();
 }
 
-absl::StatusOr<Survey::Present> ReadPresent(Postgres& postgres) {
+struct Present {
+  std::string snapshot;
+  Lsn position = 0;  // The end of the log.
+  int64_t time_us = 0;
+};
+
+absl::StatusOr<Present> ReadPresent(Postgres& postgres) {
   const absl::StatusOr<Rows> now = postgres.Query(
-      "SELECT pg_catalog.pg_current_snapshot(), pg_catalog.pg_current_wal_insert_lsn()",
+      absl::StrCat(
+          "SELECT pg_catalog.pg_current_snapshot(), pg_catalog.pg_current_wal_insert_lsn(), (",
+          kSelectNowUs, ")"),
       "look at the catalogue");
   if (!now.ok()) return now.status();
   const absl::StatusOr<Lsn> position = ParseLsn(now->text(0, 1));
   if (!position.ok()) return position.status();
-  return Survey::Present{std::string(now->text(0, 0)), *position};
+  return Present{std::string(now->text(0, 0)), *position, NumberOf<int64_t>(now->text(0, 2))};
 }
 
 void AddRenamedSecrets(const Mapping& mapping, const Fingerprint& saved, Proof& proof) {
@@ -81,6 +92,7 @@ absl::Status Survey::ReadAndMend(bool mend) {
   const absl::StatusOr<Present> now = ReadPresent(*postgres_);
   if (!now.ok()) return now.status();
   position_ = now->position;
+  time_us_ = now->time_us;
   const bool retry = Clock::now() >= retry_at_;
   if (retry) retry_at_ = Clock::now() + kRetryRefusedEvery;
   const bool unproved = std::ranges::count(findings_, nullptr, &Finding::proof) > 0;
@@ -90,6 +102,7 @@ absl::Status Survey::ReadAndMend(bool mend) {
   if (!changed.ok()) return changed.status();
   if (mend && (*changed || again)) {
     if (absl::Status status = Mend(retry); !status.ok()) return status;
+    if (absl::Status status = GuardDrafts(retry); !status.ok()) return status;
   }
   NoteProblems(mend);
   snapshot_ = now->snapshot;
@@ -181,6 +194,28 @@ absl::Status Survey::Mend(bool retry) {
   return absl::OkStatus();
 }
 
+bool Survey::LacksGuard(size_t mapping) const {
+  const ProofPtr& proof = findings_[mapping].proof;
+  return mappings_[mapping].has_drafts() && proof != nullptr && !FirstHazard(mapping) &&
+         !IsGuarded(mappings_[mapping], proof->catalogue.families.front());
+}
+
+// The table's writers queue behind a try, so a lock that stays is awaited only in a `retry`.
+absl::Status Survey::GuardDrafts(bool retry) {
+  const std::map<size_t, absl::Status> before = std::exchange(unguarded_, {});
+  bool changed = false;
+  for (size_t i = 0; i < mappings_.size(); ++i) {
+    if (!LacksGuard(i)) continue;
+    const int patience_ms = retry || !before.contains(i) ? kLookLockLimitMs : 1;
+    const absl::Status status = SetDraftGuard(*postgres_, mappings_[i], patience_ms);
+    if (!status.ok() && !absl::IsFailedPrecondition(status)) return status;
+    if (!status.ok()) unguarded_[i] = status;
+    if (status.ok()) spdlog::info("drafts_guarded mapping={}", mappings_[i].name);
+    changed |= status.ok();
+  }
+  return changed ? Read(/*retry=*/false).status() : absl::OkStatus();
+}
+
 std::optional<Hazard> Survey::FirstHazard(size_t mapping) const {
   for (const Hazard& hazard : findings_[mapping].proof->hazards) {
     if (hazard.doubt.empty() || !tolerates_(mapping, hazard)) return hazard;
@@ -202,6 +237,16 @@ void Survey::NoteProblems(bool mend) {
               ? refusal->second
               : absl::StrCat("the publication ", publication_, " lacks ", family.table().Shown())};
     }
+    if (finding.problem || !LacksGuard(i)) continue;
+    const auto refusal = unguarded_.find(i);
+    if (refusal == unguarded_.end() || MetLock(refusal->second)) {
+      finding.proof = nullptr;  // As for any locked table.
+    } else {
+      finding.problem = {cause::kTable,
+                         absl::StrCat("its drafts need a trigger, whose SQL `fastpath-pair check` "
+                                      "prints: ",
+                                      Words(refusal->second))};
+    }
   }
 }
 
@@ -214,16 +259,6 @@ uint32_t Survey::highest() const {
   return static_cast<uint32_t>(NumberOf<uint64_t>(next)) + kTransactionsOfALook;
 }
 
-uint32_t Survey::oldest_open() const {
-  return static_cast<uint32_t>(NumberOf<uint64_t>(snapshot_));
-}
-
-absl::StatusOr<Survey::Present> Survey::AskPresent() const {
-  absl::StatusOr<Postgres> postgres = Postgres::Connect(options_);
-  if (!postgres.ok()) return postgres.status();
-  return ReadPresent(*postgres);
-}
-
 bool Survey::IsEmpty(const Family::Member& partition) {
   if (!postgres_) return false;
   const absl::StatusOr<Rows> rows = postgres_->Query(
@@ -231,13 +266,6 @@ bool Survey::IsEmpty(const Family::Member& partition) {
       "read the size of a partition");
   if (!rows.ok()) postgres_.reset();
   return rows.ok() && rows->truth(0, 0);
-}
-
-uint32_t Survey::RestoredBefore(const Family::Member& table) {
-  if (!postgres_) return 0;
-  const absl::StatusOr<uint32_t> end = EndOfRestore(*postgres_, table);
-  if (!end.ok() && !absl::IsFailedPrecondition(end.status())) postgres_.reset();
-  return end.value_or(0);
 }
 
 }  // namespace fastpath::hybrid

@@ -1,5 +1,5 @@
 // PostgreSQL's side of a look at the catalogue: reads it, proves each mapping whose tables have
-// changed, and mends the publication. mappings.h draws the conclusions.
+// changed, and mends the publication and the triggers on drafts. mappings.h draws the conclusions.
 //
 // Threads: one at a time. Ownership: the notices outlive it.
 #pragma once
@@ -7,6 +7,7 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -26,10 +27,6 @@ class Survey {
     ProofPtr proof;  // Null: nothing is known, because a table is locked or keeps changing.
     std::optional<Hazard> problem;  // The mapping has to stop.
   };
-  struct Present {
-    std::string snapshot;
-    Lsn position = 0;  // The end of the log.
-  };
   // Whether the mapping with this index goes on in spite of a doubt.
   using Tolerates = std::function<bool(size_t mapping, const Hazard& hazard)>;
   using Saved = std::function<Fingerprint(size_t mapping)>;
@@ -43,18 +40,15 @@ class Survey {
   // The results of the last look.
   const Finding& finding(size_t mapping) const { return findings_[mapping]; }
   const std::shared_ptr<const TypeTable>& types() const { return types_; }
-  Lsn position() const { return position_; }  // The end of the log when it began.
+  Lsn position() const { return position_; }    // The end of the log when it began.
+  int64_t time_us() const { return time_us_; }  // The server's clock then.
   bool Saw(uint32_t transaction) const;
   uint32_t highest() const;  // No row of the catalogue is of a transaction with a higher number.
-  uint32_t oldest_open() const;  // All earlier transactions had ended.
   bool published() const { return !catalogue_.publication.id.empty(); }
   bool locked() const { return mended_.locked; }  // A lock kept a table out of the publication.
 
   // False also if the partition is locked.
   bool IsEmpty(const Family::Member& partition);
-  uint32_t RestoredBefore(const Family::Member& table);  // As EndOfRestore; 0 after an error.
-  // Any thread may call it, since it makes a connection of its own.
-  absl::StatusOr<Present> AskPresent() const;
 
  private:
   using Clock = std::chrono::steady_clock;
@@ -65,6 +59,8 @@ class Survey {
   absl::StatusOr<bool> Read(bool retry);
   absl::StatusOr<bool> ProveChanged(bool retry);  // False: it has made no proof.
   absl::Status Mend(bool retry);
+  bool LacksGuard(size_t mapping) const;
+  absl::Status GuardDrafts(bool retry);
   void NoteProblems(bool mend);
   std::optional<Hazard> FirstHazard(size_t mapping) const;
 
@@ -77,11 +73,13 @@ class Survey {
   std::optional<Postgres> postgres_;
   std::string snapshot_;  // Of the last complete look; empty: there was none.
   Lsn position_ = 0;
+  int64_t time_us_ = 0;
   Catalogue catalogue_;
   std::shared_ptr<const TypeTable> types_;
   std::vector<Finding> findings_;
   Mended mended_;
-  Clock::time_point retry_at_{};  // When refused statements are tried again.
+  std::map<size_t, absl::Status> unguarded_;  // By mapping: why its trigger was not made.
+  Clock::time_point retry_at_{};              // When refused statements are tried again.
 };
 
 }  // namespace fastpath::hybrid

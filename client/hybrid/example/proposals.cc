@@ -111,7 +111,7 @@ Reply Proposals::Rename(const Call& call) {
 Reply Proposals::Publish(const Call& call) {
   const client::Item changes = MakeItem({{"state", "published"}, {"editor", call.user}});
   hybrid::PublishOptions options{.copy = {{"published", "draft"}}};
-  if (call.draft_tag != kAnyDraft) options.draft_tag = call.draft_tag;
+  options.draft_tag = call.draft_tag == kAnyDraft ? hybrid::kNewestDraft : call.draft_tag;
   return Committed(call, call.id,
                    repository_.Publish(KeyOf(call.id), changes, call.version, options));
 }

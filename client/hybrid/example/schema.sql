@@ -6,9 +6,10 @@ CREATE TABLE proposals (
   state text NOT NULL DEFAULT 'draft' CHECK (state IN ('draft', 'published')),
   editor text NOT NULL,
   published text,
-  draft text DEFAULT '' CHECK (octet_length(draft) <= 64000),  -- NULL would give no seed.
-  draft_id text NOT NULL DEFAULT gen_random_uuid(),            -- Each row and each autosave has its own.
+  draft text DEFAULT '' CHECK (octet_length(draft) <= 64000),  -- NULL would give no draft.
   version bigint NOT NULL DEFAULT 1,
+  row_id uuid NOT NULL DEFAULT gen_random_uuid(),  -- These two are from `fastpath-pair row-ids`.
+  draft_version bigint NOT NULL DEFAULT 0,
   PRIMARY KEY (team, id)
 );
 

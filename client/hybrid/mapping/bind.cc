@@ -36,7 +36,7 @@ class BoundMapping::Binder {
     const absl::Status bad = mapping().attributes ? BindListed() : BindAll();
     if (!bad.ok()) return bad;
     if (absl::Status wrong = CheckRowVersion(); !wrong.ok()) return wrong;
-    if (absl::Status wrong = CheckSeeds(); !wrong.ok()) return wrong;
+    if (absl::Status wrong = BindDrafts(); !wrong.ok()) return wrong;
     std::vector<BoundAttribute>& attributes = bound_.attributes_;
     std::vector<std::string>& owned = bound_.owned_;
     for (const BoundAttribute& attribute : attributes) owned.push_back(attribute.name);
@@ -231,14 +231,37 @@ class BoundMapping::Binder {
             "\" must be an integer column outside the key that becomes a number attribute"));
   }
 
-  absl::Status CheckSeeds() const {
-    if (!mapping().Seeds()) return absl::OkStatus();
+  absl::StatusOr<size_t> FindIdColumn(const char* key, const std::string& name, uint32_t type,
+                                      const char* type_name) const {
+    const auto found = std::ranges::find(relation_.columns, name, &Column::name);
+    if (found == relation_.columns.end()) {
+      return Refuse(mapping().place,
+                    absl::StrCat("its drafts need the column \"", name, "\" in ", Table(),
+                                 ": `fastpath-pair row-ids` prints the "
+                                 "migration"));
+    }
+    if (found->type == type) return static_cast<size_t>(found - relation_.columns.begin());
+    return Refuse(mapping().place,
+                  absl::StrCat("column \"", name, "\" must have the type ", type_name,
+                               ". If it is your own, name another one in `", key, "`"));
+  }
+
+  absl::Status BindDrafts() {
+    if (!mapping().has_drafts()) return absl::OkStatus();
     for (const AttributeRule& rule : mapping().write_behind) {
       const absl::StatusOr<size_t> index = Find(rule);
       if (!index.ok()) return index.status();
-      const auto source = Read(*index, rule.form, rule.place, "; as = \"string\" takes its text");
+      auto source = Read(*index, rule.form, rule.place, "; as = \"string\" takes its text");
       if (!source.ok()) return source.status();
+      bound_.drafts_.push_back({rule.attribute, *std::move(source)});
     }
+    std::ranges::sort(bound_.drafts_, {}, &BoundAttribute::name);
+    const auto id = FindIdColumn("row_id", mapping().row_id, oid::kUuid, "uuid");
+    const auto version =
+        FindIdColumn("draft_version", mapping().draft_version, oid::kInt8, "bigint");
+    if (!id.ok() || !version.ok()) return id.ok() ? version.status() : id.status();
+    bound_.id_column_ = *id;
+    bound_.version_column_ = *version;
     return absl::OkStatus();
   }
 
@@ -280,7 +303,7 @@ class BoundMapping::Binder {
     const std::string& name = bound_.columns_[index];
     const std::vector<std::string>& leave = mapping().leave;
     if (std::find(leave.begin(), leave.end(), name) != leave.end()) return absl::OkStatus();
-    if (mapping().WritesColumnBehind(name)) return absl::OkStatus();
+    if (mapping().WritesColumnBehind(name) || mapping().IsIdColumn(name)) return absl::OkStatus();
     const std::vector<std::string>& drafts = mapping().drafts_of_table;
     if (std::binary_search(drafts.begin(), drafts.end(), name))
       return Taken(name, "write_behind has");

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/mapping/sort_place.h"
 #include "client/hybrid/postgres/giant_text.h"
@@ -10,6 +11,7 @@
 #include "partition/model/codec.h"
 #include "partition/model/encoded.h"
 #include "partition/model/key.h"
+#include "partition/model/row_id.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -18,6 +20,9 @@ using client::Projection;
 using model::Value;
 
 constexpr size_t kRowNameBytes = 200;  // Past it a hash stands for the rest.
+
+// An UPDATE brings drafts up to this size along, which spares a migration its rereads.
+constexpr size_t kSmallDraftsBytes = 1024;
 
 bool SameKeyValues(const client::Key& a, const client::Key& b) {
   return a.partition == b.partition && a.sort == b.sort;
@@ -217,6 +222,21 @@ absl::StatusOr<client::Key> BoundMapping::KeyOf(const Row& row) const {
   return KeyOf(RowView(row));
 }
 
+absl::StatusOr<Value> BoundMapping::ValueOf(const BoundAttribute& attribute,
+                                            const RowView& row) const {
+  const std::string& text = row[attribute.source.column].text;
+  const std::string& column = columns_[attribute.source.column];
+  if (IsLargerThanAnItem(attribute.source.reader, text)) {
+    return Refuse(row, absl::StrCat("column \"", column, "\": its item would have over ",
+                                    model::kItemLimitBytes, " bytes"));
+  }
+  absl::StatusOr<Value> value = attribute.source.reader.Read(text);
+  const absl::Status status = value.ok() ? CheckNested(*value) : value.status();
+  if (status.ok()) return value;
+  const char* const remedy = model::IsUtf8(text) ? "; as = \"string\" would keep its text" : "";
+  return Refuse(row, absl::StrCat("column \"", column, "\": ", status.message(), remedy));
+}
+
 absl::Status BoundMapping::SetValues(const RowView& row, Projection& projection) const {
   std::vector<model::AttributeMap::Entry> entries;
   entries.reserve(owned_.size());
@@ -225,19 +245,8 @@ absl::Status BoundMapping::SetValues(const RowView& row, Projection& projection)
     if (datum.kind == Datum::Kind::kUnchanged) projection.left_out.push_back(attribute.name);
     if (datum.kind != Datum::Kind::kText) continue;
     if (attribute.ttl && datum.text == "infinity") continue;  // Never expires.
-    if (IsLargerThanAnItem(attribute.source.reader, datum.text)) {
-      return Refuse(
-          row, absl::StrCat("column \"", columns_[attribute.source.column],
-                            "\": its item would have over ", model::kItemLimitBytes, " bytes"));
-    }
-    absl::StatusOr<Value> value = attribute.source.reader.Read(datum.text);
-    absl::Status status = value.ok() ? CheckNested(*value) : value.status();
-    if (!status.ok()) {
-      const char* const remedy =
-          model::IsUtf8(datum.text) ? "; as = \"string\" would keep its text" : "";
-      return Refuse(row, absl::StrCat("column \"", columns_[attribute.source.column],
-                                      "\": ", status.message(), remedy));
-    }
+    absl::StatusOr<Value> value = ValueOf(attribute, row);
+    if (!value.ok()) return value.status();
     entries.emplace_back(attribute.name, *std::move(value));
   }
   if (!mapping_.exists.empty()) entries.emplace_back(mapping_.exists, Value::Bool(true));
@@ -245,8 +254,57 @@ absl::Status BoundMapping::SetValues(const RowView& row, Projection& projection)
   return absl::OkStatus();
 }
 
+// After most updates the item keeps its drafts, so their columns need not even be readable.
+absl::Status BoundMapping::SetDrafts(const RowView& row, bool updated,
+                                     client::ProjectedDrafts& drafts) const {
+  drafts.row = row[id_column_].text;
+  if (drafts.row.empty() || !absl::SimpleAtoi(row[version_column_].text, &drafts.saved) ||
+      drafts.saved >= model::kSavedLimit) {
+    return Refuse(row, absl::StrCat("\"", mapping_.row_id, "\" is NULL, or \"",
+                                    mapping_.draft_version, "\" is no version of a save"));
+  }
+  drafts.copy = draft_copy_.copy;
+  drafts.added = draft_copy_.added;
+  // With another version, a migration or a save has changed the drafts since the row got its id.
+  drafts.adopts = draft_copy_.adopts && drafts.saved == 0;
+  size_t bytes = 0;
+  for (const BoundAttribute& draft : drafts_) {
+    drafts.left_out |= row[draft.source.column].kind == Datum::Kind::kUnchanged;
+    bytes += row[draft.source.column].text.size();
+  }
+  drafts.left_out |= updated && bytes > kSmallDraftsBytes;
+  for (const BoundAttribute& draft : drafts_) {
+    if (drafts.left_out || row[draft.source.column].kind != Datum::Kind::kText) continue;
+    absl::StatusOr<Value> value = ValueOf(draft, row);
+    if (!value.ok() && !updated) return value.status();
+    drafts.left_out = !value.ok();
+    if (value.ok()) drafts.values.Set(draft.name, *std::move(value));
+  }
+  if (drafts.left_out) drafts.values = {};
+  return absl::OkStatus();
+}
+
 Projection BoundMapping::Start(client::Key key, const Position& position) const {
-  return {std::move(key), mapping_.name, position.Encode(), owned_, {}, {}, false};
+  Projection row{std::move(key), mapping_.name, position.Encode(), owned_};
+  if (!drafts_.empty()) row.drafts.emplace();
+  for (const BoundAttribute& draft : drafts_) row.drafts->names.push_back(draft.name);
+  return row;
+}
+
+Projection BoundMapping::Deletion(client::Key key, const Position& position) const {
+  Projection row = Start(std::move(key), position);
+  row.gone = true;
+  return row;
+}
+
+bool BoundMapping::Needs(size_t column) const {
+  const auto has_it = [&](const BoundAttribute& each) { return each.source.column == column; };
+  const auto is_in_part = [&](const std::vector<Source>& part) {
+    return std::ranges::count(part, column, &Source::column) > 0;
+  };
+  return std::ranges::any_of(key_, is_in_part) || std::ranges::any_of(attributes_, has_it) ||
+         std::ranges::any_of(drafts_, has_it) ||
+         (!drafts_.empty() && (column == id_column_ || column == version_column_));
 }
 
 absl::StatusOr<std::vector<Projection>> BoundMapping::Departures(const RowChange& change,
@@ -260,8 +318,7 @@ absl::StatusOr<std::vector<Projection>> BoundMapping::Departures(const RowChange
     const absl::StatusOr<client::Key> now = KeyOf(RowView(change.now, &*change.old));
     if (now.ok() && SameKeyValues(*before, *now)) return departures;
   }
-  departures.push_back(Start(*std::move(before), position));
-  departures.back().gone = true;
+  departures.push_back(Deletion(*std::move(before), position));
   return departures;
 }
 
@@ -274,9 +331,14 @@ absl::StatusOr<std::vector<Projection>> BoundMapping::Projections(const RowChang
   if (!key.ok()) return key.status();
   size_t size = model::ValueSizeBytes(key->partition) + mapping_.key[0].attribute.size();
   if (key->sort) size += model::ValueSizeBytes(*key->sort) + mapping_.key[1].attribute.size();
+  const bool updated = change.kind == RowChange::Kind::kUpdate && projections->empty();
   Projection& projection = projections->emplace_back(Start(*std::move(key), position));
   if (absl::Status bad = SetValues(row, projection); !bad.ok()) return bad;
   size += model::ItemSizeBytes(projection.values);
+  if (std::optional<client::ProjectedDrafts>& drafts = projection.drafts) {
+    if (absl::Status bad = SetDrafts(row, updated, *drafts); !bad.ok()) return bad;
+    if (!updated) size += model::ItemSizeBytes(drafts->values);
+  }
   if (size > model::kItemLimitBytes) {
     return Refuse(row, absl::StrCat("its item would have ", size, " bytes, and may have ",
                                     model::kItemLimitBytes));
@@ -289,6 +351,8 @@ void BoundMapping::Retire(const std::vector<std::string>& attributes) {
   for (const std::string& name : attributes) {
     // Programs write these now.
     if (name == mapping_.expires || std::binary_search(drafts.begin(), drafts.end(), name))
+      continue;
+    if (mapping_.has_drafts() && (name == model::kRowAttribute || name == model::kSavedAttribute))
       continue;
     const bool of_key = std::any_of(mapping_.key.begin(), mapping_.key.end(),
                                     [&](const KeyRule& rule) { return rule.attribute == name; });

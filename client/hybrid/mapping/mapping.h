@@ -23,6 +23,14 @@
 
 namespace fastpath::hybrid {
 
+// The part of a mapping's state that its rows' drafts carry. The fields are those of
+// client::ProjectedDrafts.
+struct DraftCopy {
+  bool copy = false;
+  bool adopts = false;
+  std::vector<std::string> added = {};
+};
+
 class BoundMapping {
  public:
   // Returns one write. If the row's key changed, two: the old item goes, then the new one comes. A
@@ -36,6 +44,7 @@ class BoundMapping {
   absl::StatusOr<std::vector<client::Projection>> Departures(const RowChange& change,
                                                              const Position& position) const;
 
+  client::Projection Deletion(client::Key key, const Position& position) const;
   // The key of a row's item. Only the key's columns need values. InvalidArgument: it has none.
   absl::StatusOr<client::Key> KeyOf(const Row& row) const;
   // The values of the changed row's key, up to the first that no item can have.
@@ -53,6 +62,8 @@ class BoundMapping {
 
   const Mapping& mapping() const { return mapping_; }
   void SetFresh(bool fresh) { mapping_.fresh = fresh; }
+  const DraftCopy& draft_copy() const { return draft_copy_; }
+  void SetDraftCopy(DraftCopy copy) { draft_copy_ = std::move(copy); }
   // Adds attributes that the mapping owned before, such as those of dropped columns. Every row that
   // is written from now on removes them.
   void Retire(const std::vector<std::string>& attributes);
@@ -75,6 +86,12 @@ class BoundMapping {
   };
   // The projected attributes and their columns, sorted by name. `exists` has no column.
   const std::vector<BoundAttribute>& attributes() const { return attributes_; }
+  const std::vector<BoundAttribute>& drafts() const { return drafts_; }  // Sorted likewise.
+  // These two require drafts, and are indexes in the relation's columns.
+  size_t id_column() const { return id_column_; }
+  size_t version_column() const { return version_column_; }
+  // Whether the mapping needs the column's value.
+  bool Needs(size_t column) const;
 
  private:
   friend absl::StatusOr<BoundMapping> Bind(const Mapping& mapping, const Relation& relation,
@@ -86,6 +103,8 @@ class BoundMapping {
   absl::StatusOr<client::Key> KeyOf(const RowView& row) const;
   absl::StatusOr<model::Value> KeyPart(size_t part, const RowView& row) const;
   absl::Status AddKeyParts(const RowView& row, std::vector<model::Value>& parts) const;
+  absl::StatusOr<model::Value> ValueOf(const BoundAttribute& attribute, const RowView& row) const;
+  absl::Status SetDrafts(const RowView& row, bool updated, client::ProjectedDrafts& drafts) const;
   absl::Status SetValues(const RowView& row, client::Projection& projection) const;
   absl::Status Refuse(const RowView& row, const std::string& what) const;
   std::string NameOf(const RowView& row) const;
@@ -95,6 +114,10 @@ class BoundMapping {
   std::vector<std::string> columns_;      // Of the relation, by their names.
   std::vector<std::vector<Source>> key_;  // For each key attribute the columns of its template.
   std::vector<BoundAttribute> attributes_;
+  std::vector<BoundAttribute> drafts_;
+  size_t id_column_ = 0;
+  size_t version_column_ = 0;
+  DraftCopy draft_copy_;
   std::vector<std::string> owned_;
   std::vector<std::string> left_secrets_;
 };

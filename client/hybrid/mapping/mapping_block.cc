@@ -241,6 +241,16 @@ Taker NonEmptyName(const TomlFile& file, std::string& out) {
   };
 }
 
+Taker AlwaysOn(const TomlFile& file) {
+  return [&file](const toml::node& node) {
+    bool on = false;
+    if (absl::Status taken = file.Flag(on)(node); !taken.ok() || on) return taken;
+    return file.Error(node.source(),
+                      "drafts always start from their columns, and end with their row: remove "
+                      "this line");
+  };
+}
+
 Taker Duration(const TomlFile& file, uint64_t least_ms, std::chrono::milliseconds& out) {
   return [&file, least_ms, &out](const toml::node& node) {
     uint64_t count = 0;
@@ -300,9 +310,6 @@ void TakeDefaults(const toml::table& block, Mapping& mapping) {
   Defaulted& defaulted = mapping.defaulted;
   defaulted.protect = take("protect", true, mapping.protect);
   defaulted.fresh = take("fresh", mapping.protect && !mapping.shared_table, mapping.fresh);
-  defaulted.seed_drafts = take("seed_drafts", true, mapping.seed_drafts);
-  defaulted.delete_ends_drafts =
-      take("delete_ends_drafts", mapping.seed_drafts, mapping.delete_ends_drafts);
 }
 
 // Checks that need the whole block.
@@ -315,15 +322,6 @@ absl::Status CheckBlock(const Mapping& mapping) {
   if (mapping.attributes && (!mapping.leave.empty() || !mapping.as.empty())) {
     return refuse(mapping.place,
                   "leave and as are for mappings without attributes, which take every column");
-  }
-  if (mapping.delete_ends_drafts && !mapping.seed_drafts) {
-    return refuse(mapping.place, "delete_ends_drafts needs seed_drafts = true");
-  }
-  if (mapping.keys_reused.value_or(false) && !mapping.write_behind.empty() &&
-      !mapping.delete_ends_drafts) {
-    return refuse(mapping.place,
-                  "keys_reused = true needs delete_ends_drafts = true, or the daemon would write a "
-                  "deleted row's drafts to the next row of its key");
   }
   if (mapping.fresh && !mapping.protect) {
     return refuse(mapping.place,
@@ -368,8 +366,10 @@ absl::StatusOr<Mapping> ReadMappingBlock(const TomlFile& file, const toml::table
        {"as", Forms(file, mapping.as)},
        {"ttl", Ttl(file, mapping)},
        {"write_behind", Attributes(file, /*drafts=*/true, drafts)},
-       {"seed_drafts", file.Flag(mapping.seed_drafts)},
-       {"delete_ends_drafts", file.Flag(mapping.delete_ends_drafts)},
+       {"row_id", NonEmptyName(file, mapping.row_id)},
+       {"draft_version", NonEmptyName(file, mapping.draft_version)},
+       {"seed_drafts", AlwaysOn(file)},
+       {"delete_ends_drafts", AlwaysOn(file)},
        {"keys_reused",
         [&](const toml::node& node) { return file.Flag(mapping.keys_reused.emplace())(node); }},
        {"shared_table", file.Flag(mapping.shared_table)},

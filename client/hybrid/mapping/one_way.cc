@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/mapping/owners.h"
+#include "partition/model/row_id.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -56,7 +57,44 @@ absl::Status CheckDraftAttributes(const Mapping& writer, const Mapping& projecto
   return absl::OkStatus();
 }
 
+// The pair's trigger sets these two columns, and Fastpath the two attributes.
+absl::Status CheckIdNames(const Mapping& mapping, NameUses uses) {
+  for (const AttributeRule& rule : mapping.write_behind)
+    uses.attributes.emplace(rule.attribute, "write_behind");
+  for (const char* name : {model::kRowAttribute, model::kSavedAttribute}) {
+    if (!uses.attributes.contains(name)) continue;
+    return absl::InvalidArgumentError(
+        absl::StrCat(mapping.place, ": with drafts, Fastpath sets the attribute \"", name, "\""));
+  }
+  for (const auto& [column, key] :
+       {std::pair(mapping.row_id, "row_id"), std::pair(mapping.draft_version, "draft_version")}) {
+    const auto [use, added] = uses.columns.emplace(column, key);
+    if (added || std::string_view(use->second) == "attributes") continue;
+    return absl::InvalidArgumentError(
+        absl::StrCat(mapping.place, ": `", key, "` and `", use->second, "` both have the column \"",
+                     column, "\": drafts need a column of their own for `", key, "`"));
+  }
+  return absl::OkStatus();
+}
+
+bool HaveSameSource(const Mapping& a, const Mapping& b) {
+  return !a.query && !b.query && a.schema == b.schema && a.table == b.table;
+}
+
 }  // namespace
+
+absl::Status CheckOwnColumns(const Mapping& earlier, const Mapping& later) {
+  if (!HaveSameSource(earlier, later)) return absl::OkStatus();
+  const std::vector<std::string> taken = earlier.DraftColumns();
+  for (const std::string& column : later.DraftColumns()) {
+    if (std::ranges::count(taken, column) == 0) continue;
+    return absl::InvalidArgumentError(absl::StrCat(
+        later.place, ": mappings \"", earlier.name, "\" and \"", later.name,
+        "\" both need the column \"", column,
+        "\" for their drafts: name other columns in `write_behind`, `row_id` and `draft_version`"));
+  }
+  return absl::OkStatus();
+}
 
 absl::Status CheckOneWay(const Mapping& mapping) {
   NameUses uses = ProjectedNames(mapping);
@@ -83,7 +121,8 @@ absl::Status CheckOneWay(const Mapping& mapping) {
       if (!added) return BothWays(rule.place, "column", column, use->second, mapping);
     }
   }
-  return CheckDraftAttributes(mapping, mapping);
+  const absl::Status status = CheckDraftAttributes(mapping, mapping);
+  return status.ok() && mapping.has_drafts() ? CheckIdNames(mapping, std::move(uses)) : status;
 }
 
 absl::Status CheckOneWay(const Mapping& earlier, const Mapping& later) {
@@ -94,21 +133,27 @@ absl::Status CheckOneWay(const Mapping& earlier, const Mapping& later) {
                      "their keys differently"));
   }
   absl::Status status = CheckDraftAttributes(later, earlier);
+  if (status.ok()) status = CheckOwnColumns(earlier, later);
   return status.ok() ? CheckDraftAttributes(earlier, later) : status;
 }
 
 void ListDraftsOfTables(std::vector<Mapping>& mappings) {
   std::map<std::string, std::set<std::string>> drafts;
   std::map<std::string, uint64_t> limits;
+  std::map<std::pair<std::string, std::string>, std::vector<std::string>> id_columns;
   for (const Mapping& mapping : mappings) {
     limits[mapping.into] = std::max(limits[mapping.into], mapping.owed_limit_bytes);
     for (const AttributeRule& rule : mapping.write_behind)
       drafts[mapping.into].insert(rule.attribute);
+    if (!mapping.has_drafts()) continue;
+    std::vector<std::string>& columns = id_columns[{mapping.schema, mapping.table}];
+    columns.insert(columns.end(), {mapping.row_id, mapping.draft_version});
   }
   for (Mapping& mapping : mappings) {
     const std::set<std::string>& names = drafts[mapping.into];
     mapping.drafts_of_table.assign(names.begin(), names.end());
     mapping.owed_limit_bytes = limits[mapping.into];
+    if (!mapping.query) mapping.id_columns_of_table = id_columns[{mapping.schema, mapping.table}];
   }
 }
 

@@ -15,6 +15,8 @@ namespace fastpath::hybrid {
 absl::Status CheckOneWay(const Mapping& mapping);
 // For two mappings with the same `into`.
 absl::Status CheckOneWay(const Mapping& earlier, const Mapping& later);
+// For any two mappings. The trigger of one would undo or refuse the other's changes.
+absl::Status CheckOwnColumns(const Mapping& earlier, const Mapping& later);
 
 // Fills `drafts_of_table`. Bind checks against it the attributes that the file does not list.
 // All mappings of a table get its largest `owed_limit_bytes`.

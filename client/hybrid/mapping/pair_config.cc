@@ -156,7 +156,7 @@ absl::Status CheckTogether(const Mapping& one, const Mapping& other) {
                                                    "\" at ", one.place));
   };
   if (one.name == other.name) return refuse("the same name as");
-  if (one.into != other.into) return absl::OkStatus();
+  if (one.into != other.into) return CheckOwnColumns(one, other);
   const bool same_key =
       std::equal(one.key.begin(), one.key.end(), other.key.begin(), other.key.end(),
                  [](const KeyRule& a, const KeyRule& b) { return a.attribute == b.attribute; });
@@ -205,6 +205,20 @@ bool Mapping::WritesColumnBehind(std::string_view column) const {
                              [&](const AttributeRule& rule) { return rule.HasColumn(column); });
 }
 
+bool Mapping::IsIdColumn(std::string_view column) const {
+  return (has_drafts() && (column == row_id || column == draft_version)) ||
+         std::ranges::count(id_columns_of_table, column) > 0;
+}
+
+std::vector<std::string> Mapping::DraftColumns() const {
+  std::vector<std::string> columns;
+  for (const AttributeRule& rule : write_behind) {
+    for (std::string& name : rule.ColumnNames()) columns.push_back(std::move(name));
+  }
+  if (has_drafts()) columns.insert(columns.end(), {row_id, draft_version});
+  return columns;
+}
+
 std::string SectionOfSqlChoice(const std::string& table) {
   return absl::StrCat("[sql.table.", table.find('.') == table.npos ? table : InQuotes(table), "]");
 }
@@ -215,8 +229,7 @@ SqlChoice PairConfig::Sql::ChoiceOf(const std::string& table) const {
 }
 
 bool HasDrafts(const std::vector<Mapping>& mappings) {
-  return std::any_of(mappings.begin(), mappings.end(),
-                     [](const Mapping& mapping) { return !mapping.write_behind.empty(); });
+  return std::ranges::any_of(mappings, &Mapping::has_drafts);
 }
 
 absl::StatusOr<PairConfig> ParsePairConfig(std::string_view text, const std::string& name) {

@@ -22,6 +22,8 @@
 namespace fastpath::hybrid {
 
 inline constexpr size_t kMappingNameBytes = 64;
+inline constexpr char kRowIdColumn[] = "row_id";
+inline constexpr char kDraftVersionColumn[] = "draft_version";
 
 // A `place` is "pair.toml:12:8", for later errors.
 
@@ -56,8 +58,6 @@ struct CacheTimes {
 struct Defaulted {
   bool protect = false;
   bool fresh = false;
-  bool seed_drafts = false;
-  bool delete_ends_drafts = false;
 };
 
 struct Mapping {
@@ -89,9 +89,7 @@ struct Mapping {
   std::string row_version;  // A projected integer column that counts the edits of its row.
   CacheTimes cache;
 
-  bool seed_drafts = false;  // Drafts that an item lacks get the values of their columns.
-  // A deleted row's unwritten drafts do not go to the next row of its key. Requires `seed_drafts`.
-  bool delete_ends_drafts = false;
+  static constexpr bool seed_drafts = true, delete_ends_drafts = true;  // No file turns them off.
   bool await_restore = false;  // Its table in Fastpath is not made again after a deletion.
   // Consistent reads of its table see all commits. The mappings of a table agree in this.
   bool fresh = false;
@@ -103,17 +101,22 @@ struct Mapping {
   Defaulted defaulted = {};
   // Not from the file: the columns of `leave` that were dropped, with the numbers that they had.
   std::map<std::string, int> dropped = {};
-  // Whether a deleted row's key can get another row. Only a repository reads it. If it is not set,
-  // Publish proves that a draft is its row's own, and so do reads unless the database generates the
-  // keys.
+  // Whether a deleted row's key can get another row. Only a repository reads it, for snapshots.
   std::optional<bool> keys_reused = {};
+  // With drafts, these columns tell which row it is, and which save it has.
+  std::string row_id = kRowIdColumn;
+  std::string draft_version = kDraftVersionColumn;
+  std::vector<std::string> id_columns_of_table = {};  // Of all mappings with this `from`.
 
   const std::string& ttl_attribute() const { return ttl ? ttl->attribute : expires; }
   std::string FreshPair() const { return fresh ? pair : ""; }  // As its table must have it.
-  bool Seeds() const { return seed_drafts && !write_behind.empty(); }
-  bool EndsDrafts() const { return delete_ends_drafts && Seeds(); }
-  bool GuardsPublish() const { return EndsDrafts() && keys_reused.value_or(true); }
+  bool has_drafts() const { return !write_behind.empty(); }
+  // For fresh reads, or for saves on items that lack their row.
+  bool HasBarriers() const { return fresh || has_drafts(); }
   bool WritesColumnBehind(std::string_view column) const;
+  bool IsIdColumn(std::string_view column) const;  // Such a column is not projected by default.
+  // The columns of the drafts by all their names, and the two columns above. Empty without drafts.
+  std::vector<std::string> DraftColumns() const;
 };
 
 bool HasDrafts(const std::vector<Mapping>& mappings);

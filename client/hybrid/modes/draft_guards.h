@@ -1,39 +1,45 @@
-// Decides which mappings have the guard of their drafts' columns (guards.h), and compares that with
-// PostgreSQL's triggers. A mapping with `protect` gets the guard only if it began under a release
-// that has guards, because an older one's application may still write those columns. Never-change:
-//
-//   PAIR/guarded   {mappings: L of S}
+// Compares the triggers on drafts' columns (draft_trigger.h) with the mappings, and changes them.
 //
 // Threads: the connection's, outside of a transaction; calls block.
 #pragma once
 
+#include <chrono>
 #include <string>
 #include <vector>
 
-#include "absl/status/statusor.h"
+#include "client/hybrid/modes/guards.h"
+#include "client/hybrid/postgres/families.h"
 #include "client/hybrid/setup/check.h"
 #include "client/hybrid/state/records.h"
 
 namespace fastpath::hybrid {
 
-// The mappings that get the guard by themselves: those that are noted, and those that have not run.
-absl::StatusOr<Names> ReadGuarded(Records& records, const std::vector<Mapping>& mappings);
-// Call it before new mappings get their records. Returns the same.
-absl::StatusOr<Names> NoteGuarded(Records& records, const std::vector<Mapping>& mappings);
+// These two require a mapping with drafts.
+bool IsGuarded(const Mapping& mapping, const Family& family);
+absl::Status SetDraftGuard(Postgres& postgres, const Mapping& mapping, int lock_limit_ms);
 
-// A guard that is missing, has other columns, or must go.
-struct GuardChange {
+// A trigger of the pair that no mapping needs, such as one of a release before row ids.
+struct StrayGuard {
   std::string mapping;
-  std::string table;     // Quoted. Empty: it does not exist.
-  Names columns;         // Empty: the guard must go.
-  bool present = false;  // The table has a guard of this mapping.
-  std::string owner;     // The table's, if the role may not make the change.
-};
-// `records` is null if Fastpath does not answer.
-absl::StatusOr<std::vector<GuardChange>> FindGuardChanges(Postgres& postgres, Records* records,
-                                                          const PairConfig& config);
+  std::string table;  // This and the next two are quoted.
+  std::string trigger;
+  std::string function;  // Empty: it has none of its own.
+  std::string owner;     // The table's, if the role may not remove it.
 
-// Adds the SQL of the changes that no daemon will make.
+  std::string Sql() const;
+};
+absl::StatusOr<std::vector<StrayGuard>> FindStrayGuards(Postgres& postgres, const std::string& pair,
+                                                        const std::vector<Mapping>& mappings);
+absl::Status RemoveStrayGuard(Postgres& postgres, const StrayGuard& stray,
+                              std::chrono::seconds limit);
+
+// Changes nothing. FailedPrecondition: a mapping's drafts have no row ids yet, and cannot get them.
+// A daemon must not stop such a mapping, which may still run under another file or release.
+absl::Status CheckReadyForRowIds(client::Client& client, const PostgresOptions& options,
+                                 const PairConfig& config);
+
+// Adds the SQL of the changes that no daemon will make. `records` is null if Fastpath does not
+// answer.
 void CheckDraftGuards(Postgres& postgres, Records* records, const PairConfig& config,
                       Readiness& found);
 

@@ -27,15 +27,14 @@ struct GuardRule {
   const char*
       setting;  // A transaction passes if this setting has one of the `passes`. May be null.
   const char* passes;
-  const char* message;  // $0 is the entity. Null: the guard has a condition of its own.
+  const char* message;  // $0 is the entity.
   const char* hint;
 };
-constexpr std::array<GuardRule, 4> kGuardRules = {{
+constexpr std::array<GuardRule, 3> kGuardRules = {{
     {"read_only", "25006", "fastpath.migration", "'on'", "the pair is in read-only mode",
      "Try again later."},
     {"pause", "25006", nullptr, nullptr, "writes to $0 are paused while its leader changes",
      "Try again later."},
-    {"drafts", "55000", "fastpath.write_behind", "'drafts', 'rows'", nullptr, nullptr},
     {"rows", "55000", "fastpath.write_behind", "'rows'", "Fastpath leads $0",
      "Write it to Fastpath."},
 }};
@@ -52,7 +51,7 @@ END IF; END $do$)";
 // The function, $0, belongs to the owner of its table, $1, who can then replace it.
 constexpr char kOwnedFunction[] = R"(DECLARE heir pg_catalog.regrole := (
   SELECT relowner FROM pg_catalog.pg_class WHERE oid = $1::pg_catalog.regclass); BEGIN
-  CREATE OR REPLACE FUNCTION $0 RETURNS boolean LANGUAGE plpgsql AS $2;
+  CREATE OR REPLACE FUNCTION $0 RETURNS $4 LANGUAGE plpgsql AS $2;
   GRANT EXECUTE ON FUNCTION $0 TO PUBLIC;
   BEGIN
     EXECUTE pg_catalog.format('ALTER FUNCTION %s OWNER TO %s', $3, heir);
@@ -100,14 +99,6 @@ std::string AsBlock(const std::string& text) {
   return absl::StrCat(tag, text, tag);
 }
 
-std::string SqlOfFunction(const Postgres& postgres, const std::string& name,
-                          const std::string& table) {
-  const std::string function = name + kRefuseArguments;
-  const std::string make = absl::Substitute(kOwnedFunction, function, postgres.Quote(table),
-                                            AsBlock(kRefuseBody), postgres.Quote(function));
-  return absl::StrCat("DO ", AsBlock(make), ";\n");
-}
-
 // A query for the table and all its partitions.
 std::string WithPartitions(const Postgres& postgres, const std::string& table) {
   return absl::Substitute(
@@ -117,10 +108,21 @@ std::string WithPartitions(const Postgres& postgres, const std::string& table) {
 
 }  // namespace
 
-std::string DigestOfColumns(std::vector<std::string> columns) {
-  std::ranges::sort(columns);
-  columns.erase(std::unique(columns.begin(), columns.end()), columns.end());
-  return absl::StrCat(absl::Hex(model::XxHash64(absl::StrJoin(columns, "\n"), 0)));
+std::string SchemaOfGuards(Postgres& postgres, const std::string& table) {
+  const absl::StatusOr<Rows> own = postgres.Query(
+      absl::Substitute(kSchemaOfGuardQuery, postgres.Quote(table)), "find the schema of a table");
+  return std::string(own.ok() && own->size() > 0 ? own->text(0, 0) : "fastpath_pair");
+}
+
+std::string SqlOfFunction(const Postgres& postgres, const std::string& signature,
+                          const char* result, const std::string& body, const std::string& table) {
+  const std::string make = absl::Substitute(kOwnedFunction, signature, postgres.Quote(table),
+                                            AsBlock(body), postgres.Quote(signature), result);
+  return absl::StrCat("DO ", AsBlock(make), ";\n");
+}
+
+bool MetLock(const absl::Status& status) {
+  return SqlState(status) == "55P03" || SqlState(status) == "40P01";
 }
 
 // A hash, because the names may together be longer than a trigger's name can be.
@@ -131,10 +133,7 @@ std::string Guards::Prefix(Guard guard) const {
 
 // Beside its table if possible, so that the table's writers may call it.
 std::string Guards::FunctionOf(Guard guard, const std::string& table) const {
-  const absl::StatusOr<Rows> own = postgres_.Query(
-      absl::Substitute(kSchemaOfGuardQuery, postgres_.Quote(table)), "find the schema of a table");
-  const std::string schema(own.ok() && own->size() > 0 ? own->text(0, 0) : "fastpath_pair");
-  return absl::StrCat(schema, ".", Prefix(guard), "refuse");
+  return absl::StrCat(SchemaOfGuards(postgres_, table), ".", Prefix(guard), "refuse");
 }
 
 absl::Status Guards::Prepare(const std::string& table) {
@@ -155,30 +154,8 @@ absl::Status Guards::Prepare(const std::string& table) {
   return postgres_.Query(kRefuseFunction, "make the function of the triggers").status();
 }
 
-// AFTER: it sees what other triggers have made of the row. The arguments
-// are for draft_guards.cc. Never-change: their order.
-std::string Guards::SqlToGuardDrafts(const std::string& table,
-                                     const std::vector<std::string>& columns) const {
-  const DraftTrigger trigger{pair_, entity_, columns, FunctionOf(Guard::kDrafts, table),
-                             absl::StrCat("NOT ", UnlessPassed(RuleOf(Guard::kReadOnly)))};
-  const std::string when =
-      absl::StrCat(UnlessPassed(RuleOf(Guard::kDrafts)), " AND ", ConditionOf(postgres_, trigger));
-  const std::string action =
-      absl::Substitute("$0($1, $2, '$3')", kIdleAction, postgres_.Quote(pair_),
-                       postgres_.Quote(entity_), DigestOfColumns(columns));
-  return SqlOfFunction(postgres_, trigger.function, table) +
-         SqlOfTrigger(Prefix(Guard::kDrafts) + "update", "AFTER UPDATE", table, "ROW", when,
-                      action);
-}
-
-std::string Guards::SqlToUnguardDrafts(const std::string& table) const {
-  return absl::StrCat("DROP TRIGGER IF EXISTS ", Prefix(Guard::kDrafts), "update ON ", table,
-                      "; DROP FUNCTION IF EXISTS ", FunctionOf(Guard::kDrafts, table), ";");
-}
-
 absl::Status Guards::Set(Guard guard, const std::string& table,
                          const std::vector<std::string>& columns) {
-  if (guard == Guard::kDrafts) return Alter(table, SqlToGuardDrafts(table, columns));
   const GuardRule& rule = RuleOf(guard);
   const std::string applies = UnlessPassed(rule);
   TriggerRefusal refusal{FunctionOf(guard, table), "", rule.state,
@@ -189,7 +166,9 @@ absl::Status Guards::Set(Guard guard, const std::string& table,
                                      : absl::StrCat("fastpath_pair.refuse('", rule.state, "', ",
                                                     postgres_.Quote(refusal.message), ", ",
                                                     postgres_.Quote(rule.hint), ")");
-  std::string sql = by_name ? SqlOfFunction(postgres_, refusal.function, table) : "";
+  std::string sql = by_name ? SqlOfFunction(postgres_, refusal.function + kRefuseArguments,
+                                            "boolean", kRefuseBody, table)
+                            : "";
   const auto add = [&](const char* name, const char* event, const std::string& on, const char* each,
                        std::string when) {
     refusal.table = postgres_.Quote(on) + "::pg_catalog.regclass::oid";
@@ -208,7 +187,7 @@ absl::Status Guards::Set(Guard guard, const std::string& table,
   if (!all.ok()) return all.status();
   for (int i = 0; i < all->size(); ++i)
     add("truncate", "BEFORE TRUNCATE", std::string(all->text(i, 0)), "STATEMENT", applies);
-  return Alter(table, sql);
+  return AlterTriggers(postgres_, table, sql, limit_);
 }
 
 absl::Status Guards::Remove(Guard guard) {
@@ -228,36 +207,37 @@ WHERE tgparentid = 0 AND pg_catalog.starts_with(tgname, $0) GROUP BY t)";
                                           std::string(found->text(i, 1)));
     if (postgres_.Query(drop, "drop triggers").ok()) continue;
     // Dropping waits for readers, such as a backup. Disabling does not.
-    absl::Status status = Alter(std::string(found->text(i, 0)), std::string(found->text(i, 2)));
+    absl::Status status = AlterTriggers(postgres_, std::string(found->text(i, 0)),
+                                        std::string(found->text(i, 2)), limit_);
     if (!status.ok()) return status;
   }
   if (found->size() == 0 || found->null(0, 3)) return absl::OkStatus();
   return postgres_.Query(std::string(found->text(0, 3)), "drop the triggers' function").status();
 }
 
-absl::Status Guards::Alter(const std::string& table, const std::string& sql) {
-  const auto until = std::chrono::steady_clock::now() + limit_;
+absl::Status AlterTriggers(Postgres& postgres, const std::string& table, const std::string& sql,
+                           std::chrono::seconds limit) {
+  const auto until = std::chrono::steady_clock::now() + limit;
   int wait_ms = kFirstLockWaitMs;
   do {
-    absl::Status status = postgres_
+    absl::Status status = postgres
                               .Query(absl::StrCat("SET LOCAL lock_timeout = ", wait_ms, "; ", sql),
                                      absl::StrCat("change the triggers of ", table))
                               .status();
-    const bool locked = SqlState(status) == "55P03" || SqlState(status) == "40P01";
-    if (!locked) return status;
+    if (!MetLock(status)) return status;
     wait_ms = std::min(2 * wait_ms, kLockWaitLimitMs);
     SleepFor(kSlice);
   } while (std::chrono::steady_clock::now() < until);
-  const absl::StatusOr<Rows> holders = postgres_.Query(
+  const absl::StatusOr<Rows> holders = postgres.Query(
       absl::StrCat(
           "SELECT pg_catalog.string_agg(DISTINCT COALESCE('process ' || pid, 'a prepared "
           "transaction'), ', ') FROM pg_catalog.pg_locks ",
           "WHERE granted AND mode NOT IN ('AccessShareLock', 'RowShareLock') AND relation IN (",
-          WithPartitions(postgres_, table), ")"),
+          WithPartitions(postgres, table), ")"),
       absl::StrCat("find the writers of ", table));
   if (!holders.ok()) return holders.status();
   return absl::DeadlineExceededError(
-      absl::StrCat("after ", limit_.count(), " s: transactions that write ", table,
+      absl::StrCat("after ", limit.count(), " s: transactions that write ", table,
                    " are still open: ", std::string(holders->text(0, 0))));
 }
 

@@ -20,12 +20,19 @@ namespace fastpath::hybrid {
 enum class Guard : uint8_t {
   kReadOnly,  // Refuses all writes but those of a migration. SQLSTATE 25006.
   kPause,     // Refuses all writes. 25006.
-  kDrafts,    // Only write-behind, claims, migrations and foreign keys change the columns. 55000.
   kRows,      // Only write-behind may change the given columns, insert or delete. 55000.
 };
 
-// The trigger of Guard::kDrafts has it as an argument.
-std::string DigestOfColumns(std::vector<std::string> columns);
+// Returns the table's schema if its owner may create a function there, or else the pair's. Both the
+// table and the result are quoted.
+std::string SchemaOfGuards(Postgres& postgres, const std::string& table);
+// Makes a function in PL/pgSQL that belongs to the table's owner, who can then replace it.
+std::string SqlOfFunction(const Postgres& postgres, const std::string& signature,
+                          const char* result, const std::string& body, const std::string& table);
+bool MetLock(const absl::Status& status);
+// Repeats `sql` while it meets locks. DeadlineExceeded names the sessions that held the table.
+absl::Status AlterTriggers(Postgres& postgres, const std::string& table, const std::string& sql,
+                           std::chrono::seconds limit);
 
 class Guards {
  public:
@@ -40,15 +47,9 @@ class Guards {
                    const std::vector<std::string>& columns = {});
   absl::Status Remove(Guard guard);  // From all tables that have it.
 
-  // The statements of Guard::kDrafts, for a table's owner. The first may need the pair's schema.
-  std::string SqlToGuardDrafts(const std::string& table,
-                               const std::vector<std::string>& columns) const;
-  std::string SqlToUnguardDrafts(const std::string& table) const;
-
  private:
   std::string Prefix(Guard guard) const;
   std::string FunctionOf(Guard guard, const std::string& table) const;
-  absl::Status Alter(const std::string& table, const std::string& sql);
 
   Postgres& postgres_;
   const std::string pair_;

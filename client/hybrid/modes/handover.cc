@@ -12,7 +12,6 @@ namespace fastpath::hybrid {
 namespace {
 
 constexpr uint64_t kShownDifferences = 20;
-constexpr char kDraftsSource[] = "fastpath-pair.drafts";
 
 // A mapping that projects every mapped column, also the drafts, and no mark.
 Mapping WithAllColumns(const EntityTable& table) {
@@ -68,34 +67,6 @@ absl::Status VerifyAtRest(ModeSession& session, const EntityTable& table, bool a
   }
   return absl::FailedPreconditionError(
       absl::StrCat("the stores differ: see `fastpath-pair verify`. ", kRepairWarning));
-}
-
-absl::Status CopyDrafts(ModeSession& session, const EntityTable& table) {
-  // Only Project can write to a paused table. Each run of the command has a higher revision.
-  const std::string position = Position{0, session.modes().revision}.Encode();
-  absl::Status written;
-  const auto tell = [&](const Finding& finding) {
-    client::Projection row{finding.item, kDraftsSource, position};
-    for (const Difference& difference : finding.differences) {
-      if (difference.kind != Difference::Kind::kLostAttribute || !IsOfDraft(table, difference))
-        continue;
-      row.owned.push_back(difference.attribute);
-      row.values.Set(difference.attribute, *difference.postgres);
-    }
-    if (row.owned.empty() || !written.ok()) return;
-    const auto answer = session.client().Project(row).Wait();
-    if (answer.code() == api::INVALID || answer.code() == api::TOO_LARGE) {
-      // No retry could help, and the pause has to end.
-      session.Say(
-          absl::StrCat("warning: a draft stays only in PostgreSQL (", answer.message(),
-                       "): ", TextOf(table.mapping(), finding, finding.differences.front())));
-    } else if (!answer.ok()) {
-      written = ToStatus(answer.failure(), "copy a draft into its item");
-    }
-  };
-  VerifyTotals totals;
-  const absl::Status read = session.MakeVerifier().RunAtRest(WithAllColumns(table), tell, totals);
-  return read.ok() ? written : read;
 }
 
 absl::Status AdvanceSequences(Postgres& postgres, const EntityTable& table) {

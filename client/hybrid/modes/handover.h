@@ -15,10 +15,6 @@ namespace fastpath::hybrid {
 // item cannot exist in the other store.
 absl::Status VerifyAtRest(ModeSession& session, const EntityTable& table, bool accept);
 
-// Drafts are never projected, so a row may have one that its item lacks. Copies these.
-// Requires a table that writes nothing behind.
-absl::Status CopyDrafts(ModeSession& session, const EntityTable& table);
-
 // Write-behind inserts rows without using the sequences of their columns. Moves these past all
 // rows.
 absl::Status AdvanceSequences(Postgres& postgres, const EntityTable& table);

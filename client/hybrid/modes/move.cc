@@ -30,7 +30,7 @@ class Move {
     const EntityMode before = now();
     if (before.mode == Mode::kFastpathOnly && !before.next) return absl::OkStatus();
     const bool led = FastpathLeads(before.mode) || FastpathLeads(request_.to);
-    if (led || before.next || !mapping_.write_behind.empty()) {
+    if (led || before.next) {
       if (absl::Status status = ReadTable(); !status.ok()) return status;
     }
     if (before.next == before.mode) return Finish();
@@ -182,18 +182,8 @@ class Move {
       status = session_.AwaitCopy(mapping_.name);
       if (status.ok()) status = session_.DrainProjector();
     }
-    if (status.ok() && now().mode == Mode::kFastpath) status = TakeDrafts();
     if (status.ok()) status = Enforce();
     return status.ok() ? Resume() : status;
-  }
-
-  absl::Status TakeDrafts() {
-    if (mapping_.write_behind.empty()) return absl::OkStatus();
-    const absl::StatusOr<api::Table> target = session_.Describe(mapping_.into);
-    if (!target.ok() || target->write_behind().items()) return target.status();
-    session_.Say("copying drafts that only PostgreSQL has");
-    const absl::Status status = SetWriteBehind({});
-    return status.ok() ? CopyDrafts(session_, *table_) : status;
   }
 
   absl::Status Resume() {
@@ -203,16 +193,11 @@ class Move {
     return status.ok() ? Save(now().mode, std::nullopt) : status;
   }
 
-  // Lets each store refuse what it does not lead. The daemon protects projected attributes.
+  // Lets each store refuse what it does not lead. The daemon protects projected attributes, and
+  // the columns of drafts.
   absl::Status Enforce() {
-    if (!FastpathLeads(now().mode)) {
-      const absl::Status status = mapping_.write_behind.empty()
-                                      ? guards_.Remove(Guard::kDrafts)
-                                      : guards_.Set(Guard::kDrafts, rows(), Columns(Led::kDrafts));
-      return status.ok() ? guards_.Remove(Guard::kRows) : status;
-    }
-    absl::Status status = guards_.Set(Guard::kRows, rows(), Columns(Led::kRows));
-    if (status.ok()) status = guards_.Remove(Guard::kDrafts);
+    if (!FastpathLeads(now().mode)) return guards_.Remove(Guard::kRows);
+    const absl::Status status = guards_.Set(Guard::kRows, rows(), Columns());
     return status.ok() ? LetFastpathLead() : status;
   }
 
@@ -233,14 +218,11 @@ class Move {
     return session_.Change(mapping_.into, std::move(change));
   }
 
-  std::vector<std::string> Columns(Led led) const {
+  std::vector<std::string> Columns() const {
     std::vector<std::string> names;
     const auto add = [&](size_t place) { names.push_back(table_->relation().columns[place].name); };
-    if (led == Led::kRows) std::ranges::for_each(table_->key_columns(), add);
-    for (const EntityTable::Field& field : table_->fields()) {
-      if (!field.draft && led == Led::kRows) add(field.column);
-      names.insert(names.end(), field.names.begin(), field.names.end());
-    }
+    std::ranges::for_each(table_->key_columns(), add);
+    for (const EntityTable::Field& field : table_->fields()) add(field.column);
     return names;
   }
 

@@ -1,12 +1,10 @@
 // The conditions of the guards' triggers. They do all the work, and are never true. A trigger then
-// depends on no function, which a dump of its table would lack. That of drafts also depends on no
-// column, which would forbid dropping or retyping it.
+// depends on no function, which a dump of its table would lack.
 //
 // Threads: the connection's, which only quotes texts.
 #pragma once
 
 #include <string>
-#include <vector>
 
 #include "client/hybrid/postgres/postgres.h"
 
@@ -15,7 +13,7 @@ namespace fastpath::hybrid {
 // The action of such a trigger, which never runs.
 inline constexpr char kIdleAction[] = "pg_catalog.suppress_redundant_updates_trigger";
 
-// The function that raises the error: its table, SQLSTATE, message, hint and column.
+// The function that raises the error: its table, SQLSTATE, message, hint, and an empty column.
 inline constexpr char kRefuseArguments[] = "(oid, text, text, text, text)";
 inline constexpr char kRefuseBody[] = R"(DECLARE place record; BEGIN
     SELECT nspname, relname INTO place FROM pg_catalog.pg_class c
@@ -30,18 +28,8 @@ struct TriggerRefusal {
   std::string state;
   std::string message;
   std::string hint;
-  std::string column = {};
 };
 // It also fails if the function is missing.
 std::string ConditionOf(const Postgres& postgres, const TriggerRefusal& refusal);
-
-struct DraftTrigger {
-  std::string pair;
-  std::string mapping;
-  std::vector<std::string> columns;
-  std::string function;   // Without it, changes pass.
-  std::string migration;  // A condition: the session is a migration's.
-};
-std::string ConditionOf(const Postgres& postgres, const DraftTrigger& trigger);
 
 }  // namespace fastpath::hybrid

@@ -85,14 +85,6 @@ struct Origin {
   Lsn commit = 0;
   std::string name;
 };
-// pg_logical_emit_message's.
-struct Note {
-  bool transactional = false;
-  Lsn at = 0;
-  std::string prefix;
-  std::string content;
-};
-
-using Message = std::variant<Begin, Commit, Relation, TypeName, RowChange, Truncate, Origin, Note>;
+using Message = std::variant<Begin, Commit, Relation, TypeName, RowChange, Truncate, Origin>;
 
 }  // namespace fastpath::hybrid

@@ -62,7 +62,7 @@ ORDER BY f.id <> f.root, f.id, f.link)";
 
 constexpr char kColumnsQuery[] = R"(
 SELECT a.attrelid, a.attnum, a.attname, a.atttypid, a.atttypmod, a.attgenerated, a.xmin,
-  (SELECT d.oid FROM pg_attrdef d WHERE d.adrelid = a.attrelid AND d.adnum = a.attnum)
+  (SELECT d.oid FROM pg_attrdef d WHERE d.adrelid = a.attrelid AND d.adnum = a.attnum), a.attnotnull
 FROM pg_attribute a WHERE a.attrelid = ANY ($roots$) AND a.attnum > 0 AND NOT a.attisdropped
 ORDER BY 1, 2)";
 
@@ -79,6 +79,12 @@ FROM pg_index i, generate_series(0, i.indnkeyatts - 1) k
 WHERE i.indrelid = ANY ($members$) AND i.indisunique AND i.indisvalid AND i.indpred IS NULL
   AND i.indexprs IS NULL
 ORDER BY 2, k)";
+
+constexpr char kGuardsQuery[] = R"(
+SELECT tgrelid, argument[1], argument[2],
+  argument[3], tgenabled IN ('O', 'A'), oid || ':' || xmin
+FROM pg_trigger, string_to_array(encode(tgargs, 'escape'), E'\\000') argument
+WHERE tgrelid = ANY ($members$) AND starts_with(tgname, '$guard$') ORDER BY tgrelid, tgname)";
 
 // Types that came with the server have numbers below 16384, and never change.
 constexpr char kTypePartsQuery[] = R"(
@@ -128,6 +134,7 @@ class CatalogueReader {
         {kColumnsQuery, &CatalogueReader::TakeColumn},
         {kFilledQuery, &CatalogueReader::TakeFilled},
         {kIndexesQuery, &CatalogueReader::TakeIndex},
+        {kGuardsQuery, &CatalogueReader::TakeGuard},
         {kTypePartsQuery, &CatalogueReader::TakeTypePart},
         {kFunctionsQuery, &CatalogueReader::TakeFunction}};
     for (const auto& [query, take] : kSteps) {
@@ -162,6 +169,7 @@ class CatalogueReader {
                                 {"$schemas$", schemas ? "pg_publication_namespace" : kNoSchemas},
                                 {"$listed$", wish_.listed ? "true" : "false"},
                                 {"$tables$", wish_.tables},
+                                {"$guard$", kDraftGuardPrefix},
                                 {"$roots$", IdsOf(roots_)},
                                 {"$members$", IdsOf(members_)},
                                 {"$functions$", functions}});
@@ -216,6 +224,7 @@ class CatalogueReader {
          .column = {std::string(rows.text(row, 2)), IdAt(rows, row, 3),
                     NumberOf<int32_t>(rows.text(row, 4))},
          .generated = rows.text(row, 5).empty() ? '\0' : rows.text(row, 5)[0],
+         .required = rows.truth(row, 8),
          .default_id = IdAt(rows, row, 7),
          .version = std::string(rows.text(row, 6))});
   }
@@ -225,6 +234,15 @@ class CatalogueReader {
       for (Family::Attribute& attribute : read_.families[place.family].columns) {
         attribute.filled |= attribute.column.name == rows.text(row, 1);
       }
+    }
+  }
+
+  void TakeGuard(const Rows& rows, int row) {
+    const auto text = [&](int column) { return std::string(rows.text(row, column)); };
+    const uint32_t member = IdAt(rows, row);
+    for (const Place& place : members_[member]) {
+      read_.families[place.family].guards.push_back(
+          {text(1), text(2), text(3), member, rows.truth(row, 4), text(5)});
     }
   }
 

@@ -25,6 +25,9 @@ namespace fastpath::hybrid {
 
 using Names = std::vector<std::string>;
 
+// A table's triggers fire in the order of their names, and a guard must see the final row.
+inline constexpr char kDraftGuardPrefix[] = "zz_fastpath_drafts_";
+
 struct Family {
   struct Member {
     uint32_t id = 0;
@@ -47,6 +50,7 @@ struct Family {
     int number = 0;
     Column column;            // Without `key`.
     char generated = 0;       // s: stored, v: virtual.
+    bool required = false;    // NOT NULL.
     bool filled = false;      // Old rows got a default when the column was added.
     uint32_t default_id = 0;  // Of its default or expression. ALTER TYPE makes a new one.
     std::string version;
@@ -60,6 +64,19 @@ struct Family {
     Names columns;
     bool operator==(const Unique&) const = default;
   };
+  // A trigger that guards the drafts of a mapping, on one member. The first three are its
+  // arguments.
+  struct Guard {
+    std::string pair;
+    std::string mapping;
+    std::string digest;
+    uint32_t member = 0;
+    bool fires = false;
+    std::string version;
+
+    bool operator==(const Guard&) const = default;
+  };
+
   // The table's place in the publication.
   struct Entry {
     std::string id;       // Another one after the table has left and come back. Empty: none.
@@ -74,6 +91,7 @@ struct Family {
   std::vector<Attribute> columns;  // In their order, without dropped ones.
   int last_column = 0;             // The highest number that a column ever had.
   std::vector<Unique> unique;
+  std::vector<Guard> guards;
   std::string name_version;
   uint32_t toast =
       0;  // Its table of large values. ALTER TYPE makes a new one; VACUUM FULL does not.

@@ -204,15 +204,6 @@ absl::StatusOr<Message> DecodeTruncate(MessageReader in) {
   return in.Finish(std::move(truncate));
 }
 
-absl::StatusOr<Message> DecodeNote(MessageReader in) {
-  Note note;
-  note.transactional = (in.Take<uint8_t>("the flags") & 1) != 0;
-  note.at = in.Take<uint64_t>("the location");
-  note.prefix = in.Text("the prefix");
-  note.content = in.Bytes(in.Take<uint32_t>("a length"), "the content");
-  return in.Finish(std::move(note));
-}
-
 }  // namespace
 
 absl::StatusOr<Message> DecodeMessage(std::string_view bytes) {
@@ -236,8 +227,6 @@ absl::StatusOr<Message> DecodeMessage(std::string_view bytes) {
       return DecodeRowChange(RowChange::Kind::kDelete, {"Delete", bytes});
     case 'T':
       return DecodeTruncate({"Truncate", bytes});
-    case 'M':
-      return DecodeNote({"Message", bytes});
     default:
       return absl::DataLossError(absl::StrCat("a replication message of the unknown kind ",
                                               static_cast<int>(static_cast<uint8_t>(bytes[0])),

@@ -60,7 +60,7 @@ constexpr Known kKnown[] = {
      "let the table's owner run this statement, or make the role a member of the owner"},
     {"42501", "for schema fastpath_pair", kGiveDraftRights},
     {"42501", "for table versions", kGiveDraftRights},
-    {"42501", "", "grant the role what it lacks: GRANT SELECT ON the table TO the role"},
+    {"42501", "", "grant the role what it lacks: `fastpath-pair check` prints the SQL"},
     {"25006", "",
      "this needs a role that may write: ALTER ROLE name SET default_transaction_read_only = off"},
     {"3D000", "", "check `dbname` in [postgres] url"},

@@ -76,8 +76,7 @@ absl::StatusOr<Stream> Stream::Start(const PostgresOptions& options, const std::
   const std::string names = absl::StrReplaceAll(Postgres::QuoteName(publication), {{"'", "''"}});
   const absl::StatusOr<Rows> started = postgres->Query(
       absl::StrCat("START_REPLICATION SLOT ", Postgres::QuoteName(slot),
-                   " LOGICAL 0/0 (proto_version '1', messages 'true', publication_names '", names,
-                   "')"),
+                   " LOGICAL 0/0 (proto_version '1', publication_names '", names, "')"),
       absl::StrCat("start the stream of the replication slot ", slot));
   if (!started.ok()) return started.status();
   return Stream(*std::move(postgres));
@@ -121,8 +120,6 @@ absl::Status Stream::SendStatus(bool reply_wanted) {
   }
   return absl::OkStatus();
 }
-
-bool Stream::SkipsEmptyTransactions() { return PQserverVersion(postgres_.raw()) >= 150000; }
 
 void Stream::End() {
   PQputCopyEnd(postgres_.raw(), nullptr);

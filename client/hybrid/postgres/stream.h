@@ -76,7 +76,6 @@ class Stream {
   // came on this connection, or 0. Without `flushed` the server only learns the position as
   // written: the slot stays where it is, and no commit that waits for a standby is released.
   absl::Status Acknowledge(Lsn confirmed, bool flushed = true);
-  bool SkipsEmptyTransactions();  // PostgreSQL 14 sends every transaction.
   // Ends the stream in order, so that the slot is free at once.
   void End();
 

@@ -23,11 +23,10 @@ bool NeedsNoBirth(const client::Failure& failure) {
          code == api::READ_ONLY;
 }
 
-}  // namespace
-
-// A table that is made after this look gets no snapshot of an earlier row.
+// Returns false if the client has no right to the table of snapshots. A table that is made after
+// this look gets no snapshot of an earlier row.
 absl::StatusOr<bool> NoteBirths(client::Client& client, const std::string& into,
-                                const char* attribute, const std::vector<Birth>& births) {
+                                const std::vector<Birth>& births) {
   const std::string trying = "note new rows in " + SnapshotTableOf(into);
   const auto table = client.DescribeTable(SnapshotTableOf(into), kBirthCallLimit).Wait();
   if (table.code() == api::ACCESS_DENIED) return false;
@@ -36,8 +35,8 @@ absl::StatusOr<bool> NoteBirths(client::Client& client, const std::string& into,
   if (table->partition_key().name() != "entity") return true;  // A program's own table.
   std::vector<Pending<client::WriteAnswer>> writes;
   for (const Birth& birth : births) {
-    writes.push_back(Launch(
-        RaiseBirth(client, BirthKeyOf(birth.item), attribute, birth.time_us, kBirthCallLimit)));
+    writes.push_back(Launch(RaiseBirth(client, BirthKeyOf(birth.item), birth.attribute,
+                                       birth.time_us, kBirthCallLimit)));
   }
   for (Pending<client::WriteAnswer>& write : writes) {
     const client::Result<client::WriteAnswer> noted = write.get();
@@ -46,6 +45,8 @@ absl::StatusOr<bool> NoteBirths(client::Client& client, const std::string& into,
   }
   return true;
 }
+
+}  // namespace
 
 BirthNotes::BirthNotes(client::Client& client, std::string pair, Notices& notices)
     : client_(client),
@@ -68,7 +69,7 @@ void BirthNotes::Serve(std::monostate&, Jobs::Turn& turn) {
   for (const Job& job : turn.jobs) {
     if (job.done && job.birth.item.table == into) births.push_back(job.birth);
   }
-  const absl::StatusOr<bool> allowed = NoteBirths(client_, into, kBornAt, births);
+  const absl::StatusOr<bool> allowed = NoteBirths(client_, into, births);
   const absl::Status status = allowed.ok() ? TellRight(turn.mapping, *allowed) : allowed.status();
   turn.failed = !status.ok();
   if (turn.failed && !births.empty() && !stop_.stop_requested())

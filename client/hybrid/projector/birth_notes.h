@@ -17,6 +17,7 @@
 #include "client/client.h"
 #include "client/hybrid/mapping/pair_config.h"
 #include "client/hybrid/projector/notices.h"
+#include "client/hybrid/rows/births.h"
 #include "client/hybrid/workers/turns.h"
 
 namespace fastpath::hybrid {
@@ -24,12 +25,8 @@ namespace fastpath::hybrid {
 struct Birth {
   client::Key item;
   int64_t time_us = 0;
+  const char* attribute = kBornAt;
 };
-
-// Requires births of the table `into`, whose commits came before the call. Returns false if the
-// client has no right to the table of its snapshots. It blocks.
-absl::StatusOr<bool> NoteBirths(client::Client& client, const std::string& into,
-                                const char* attribute, const std::vector<Birth>& births);
 
 class BirthNotes {
  public:

@@ -140,6 +140,11 @@ absl::StatusOr<std::optional<Bulletin>> ReadBulletin(client::Client& client,
                 TextAt(item, "health"), NumberAt(item, "lag_ms"), TextsAt(item, "warnings")};
   read.daemon = TextAt(item, "daemon");
   read.server = NumberAt(item, "server");
+  if (const client::Value* owed = item.Find("owed"); owed && owed->is(model::Type::kMap)) {
+    read.write_behind_fails = std::ranges::any_of(owed->map(), [](const auto& table) {
+      return table.second.is(model::Type::kMap) && TruthAt(table.second.map(), "failing");
+    });
+  }
   for (const std::string& error : TextsAt(item, "errors")) {
     const std::vector<std::string> parts = absl::StrSplit(error, absl::MaxSplits(' ', 2));
     if (parts.size() == 3) read.errors[parts[1]] = {NumberOf<int64_t>(parts[0]), parts[2]};

@@ -42,6 +42,7 @@ struct Bulletin {
   std::map<std::string, uint64_t> lags_ms;       // The latest mappings; all others under "".
   std::string daemon = {};                       // As the lease names its writer.
   uint64_t server = 0;                           // The mark of the stream's server.
+  bool write_behind_fails = false;
 
   uint64_t LagMsOf(const std::string& mapping) const;
 };

@@ -66,7 +66,8 @@ absl::Status CopyRows::SubmitNow(Row row) const {
   }
   if (!rows.ok()) return rows.status();
   for (client::Projection& each : *rows) {
-    projector.Submit({{.row = std::move(each), .names = names, .cause = cause}}, done);
+    PartialRowPtr key = each.drafts ? KeyOfRow(binding, change.now) : nullptr;
+    projector.Submit({{.row = std::move(each), .names = names, .key = std::move(key)}}, done);
   }
   return absl::OkStatus();
 }

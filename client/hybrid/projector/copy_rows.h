@@ -24,7 +24,6 @@ struct CopyRows {
   Position position;  // Of the snapshot.
   std::stop_token stop;
   std::function<void(Projector::End)> done = [](Projector::End) {};  // For each row.
-  SeedCause cause = {};
 
   // Waits for room. Then submits the row, or sets it aside.
   absl::Status Submit(Row row) const;

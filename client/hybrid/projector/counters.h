@@ -8,7 +8,6 @@
 
 #include "client/hybrid/projector/lags.h"
 #include "client/hybrid/projector/notices.h"
-#include "client/hybrid/projector/open_deletions.h"
 #include "client/hybrid/wait/last_commits.h"
 
 namespace fastpath::hybrid {
@@ -18,7 +17,6 @@ struct Counters {
   CommitNotes changes;
   Notices notices;
   Lags lags;
-  OpenDeletions deletions;
   Count rows{0};          // Row changes that Fastpath has.
   Count stale{0};         // Row changes that Fastpath had already, or a newer one.
   Count copied{0};        // Rows of backfills.
@@ -62,12 +60,9 @@ struct Counters {
   Count mappings_differing{0};   // Their latest verification left differences.
   Count mappings_drifted{0};     // Some of these differences are of shape.
   Count repaired{0};             // Items that the verification in the background has repaired.
-  Count drafts_replaced{0};      // Items whose drafts a blind repair has replaced.
-  Count drafts_replaced_s{0};    // When it last did so, since 1970. 0: never.
-  Count drafts_held{0};          // Held drafts that wait for an operator.
-  std::atomic<bool> recount_held{false};
-  Count rounds{0};   // Statements that read the position for fresh reads.
-  Count flushes{0};  // Statements that make PostgreSQL flush its log.
+  Count drafts_held{0};          // Ended drafts that wait for an operator.
+  Count rounds{0};               // Statements that read the position for fresh reads.
+  Count flushes{0};              // Statements that make PostgreSQL flush its log.
   Count compared_reads{0};
   Count compared_mismatches{0};
   Count entities_paused{0};  // Their leader changes.

@@ -3,14 +3,14 @@
 //
 //   rules         the mapping; of a query also its result's columns
 //   items         # the source's name, the target and the key; absent in older records
-//   key           the target and the key, with `delete_ends_drafts`; absent in older records
-//   drafts        # the versions of the drafts' columns; present with `key`
-//   draft #NAME   the number and version of a draft's column, by each name; absent in older records
+//   key           the target and the key, with drafts; absent in older records
+//   draft #NAME   the number and version of each of Mapping::DraftColumns; absent in older records
+//   guard         the version of the trigger on those columns; absent in older records
 //   off           the defaults that it goes without (rows/choices.h); absent in older records
 //   secrets       # the columns of a query that stay out by default, if there are any
 //   order         # the columns by which a copy reads the rows
 //   tables        # the tables' OIDs; of a query also the versions of their names, and of functions
-//   timeline      only of a query
+//   timeline      only of a query, or with drafts
 //   meaning       # the functions and settings that a query uses; absent in older records
 //   links         # the versions of the rows that attach the fingerprint's partitions
 //   labels        # the versions of the fingerprint's labels
@@ -104,19 +104,23 @@ void AddFilledFact(const Family& family, const Family::Attribute& attribute, Fac
 
 void AddDraftFacts(const Proof& proof, Facts& facts) {
   const Mapping& mapping = proof.rules->mapping();
+  const Family& family = proof.catalogue.families.front();
   facts["key"] = Shape(OnlyKeyOf(mapping), Relation());
-  std::string versions;
-  for (const Family::Attribute& attribute : proof.catalogue.families.front().columns) {
-    const auto rule = std::ranges::find_if(mapping.write_behind, [&](const AttributeRule& each) {
-      return each.HasColumn(attribute.column.name);
-    });
-    if (rule == mapping.write_behind.end()) continue;
-    versions += attribute.version + ",";
-    for (const std::string& name : rule->ColumnNames())
-      facts[DraftFactOf(name)] = absl::StrCat(attribute.number, " ", attribute.version);
-    AddFilledFact(proof.catalogue.families.front(), attribute, facts);
+  for (const Family::Attribute& attribute : family.columns) {
+    const std::string& name = attribute.column.name;
+    if (!Has(mapping.DraftColumns(), name)) continue;
+    const auto rule = std::ranges::find_if(
+        mapping.write_behind, [&](const AttributeRule& each) { return each.HasColumn(name); });
+    for (const std::string& each :
+         rule == mapping.write_behind.end() ? Names{name} : rule->ColumnNames())
+      facts[DraftFactOf(each)] = absl::StrCat(attribute.number, " ", attribute.version);
+    AddFilledFact(family, attribute, facts);
   }
-  facts["drafts"] = Hashed(versions);
+  for (const Family::Guard& guard : family.guards) {
+    if (guard.pair == mapping.pair && guard.mapping == mapping.name &&
+        guard.member == family.table().id)
+      facts["guard"] = guard.version;
+  }
 }
 
 void AddTableFacts(const Proof& proof, size_t place, Facts& facts) {
@@ -185,13 +189,7 @@ class TableComparison {
   }
 
   bool MayHaveLeftStream() const {
-    if (Differs(Name("published"))) return true;
-    if (Rewritten() && !family_.entry.listed) return true;
-    // The rows of all columns change if the table was a partition for a while.
-    return Differs("drafts") &&
-           std::ranges::all_of(family_.columns, [&](const Family::Attribute& each) {
-             return !Has(use_.read, each.column.name) || Differs(Name("version", each.number));
-           });
+    return Differs(Name("published")) || (Rewritten() && !family_.entry.listed);
   }
 
  private:
@@ -272,16 +270,15 @@ std::string WhyNewPartitions(const Fingerprint& before, const Proof& proof, IsEm
   return "";
 }
 
-bool MayHaveGainedRows(const Fingerprint& before, const Proof& proof, IsEmpty is_empty) {
-  const Family& family = proof.catalogue.families.front();
-  // A rewritten partition may have been unlogged for a while.
-  if (!WhyNewPartitions(before, proof, is_empty).empty()) return true;
-  if (FactOf(before.facts, "links") == VersionsOf(before.partitions, PartitionsOf(proof)))
-    return false;
-  // Some partition has left. One that was not made in its place may have left and come back.
-  return std::ranges::any_of(family.members, [&](const Family::Member& member) {
-    return member.kind == 'r' && !member.born && !is_empty(member);
-  });
+// A migration gives partitions other files, so only their OIDs count.
+bool MayHaveGainedRows(const Fingerprint& before, const Family& family, IsEmpty is_empty) {
+  std::set<uint32_t> known;
+  for (const std::string& partition : before.partitions)
+    known.insert(NumberOf<uint32_t>(partition));
+  return family.partitioned() && std::ranges::any_of(family.members, [&](const auto& member) {
+           return member.kind == 'r' && !known.contains(member.id) && !member.born &&
+                  !is_empty(member);
+         });
 }
 
 // For a record without facts: whether a label has the number of an earlier one, but another name.
@@ -307,7 +304,7 @@ Fingerprint FingerprintOf(const Proof& proof, uint32_t timeline) {
   const Names& secrets = proof.rules->left_secrets();
   if (mapping.query && !mapping.leave_secrets.has_value() && !secrets.empty())
     facts["secrets"] = Hashed(absl::StrJoin(secrets, "\n"));
-  if (mapping.EndsDrafts()) AddDraftFacts(proof, facts);
+  if (mapping.has_drafts()) AddDraftFacts(proof, facts);
   NoteLeftColumns(mapping, proof.catalogue.families.front(), made);
   for (const Family& table : proof.catalogue.families) NoteSecretColumns(*proof.rules, table, made);
   std::string order;
@@ -320,7 +317,7 @@ Fingerprint FingerprintOf(const Proof& proof, uint32_t timeline) {
     AddTableFacts(proof, place, facts);
   }
   facts["tables"] = Hashed(tables);
-  if (mapping.query) facts["timeline"] = absl::StrCat(timeline);
+  if (mapping.query || mapping.has_drafts()) facts["timeline"] = absl::StrCat(timeline);
   if (mapping.query) facts["meaning"] = Hashed(proof.audit.meaning);
   const Facts partitions = PartitionsOf(proof);
   for (const auto& [file, link] : partitions) made.partitions.push_back(file);
@@ -353,8 +350,10 @@ std::string WhyDistrusted(const Fingerprint& before, const Proof& proof, uint32_
   if (before.facts.contains("meaning") && differs("meaning")) {
     return "a function or setting that its query uses has changed";
   }
-  // A query reads current rows, also those of commits that the new primary lacks.
+  // The new primary may lack commits that the stream never showed. A query may have read them, and
+  // write-behind may have made them.
   if (differs("timeline")) return "PostgreSQL has failed over";
+  if (differs("guard")) return "the trigger on its drafts was changed or missing";
   for (size_t place = 0; place < proof.uses.size(); ++place) {
     const Family& family = proof.catalogue.families[place];
     std::string why = TableComparison(before.facts, now.facts, family, proof.uses[place]).Why();
@@ -366,50 +365,26 @@ std::string WhyDistrusted(const Fingerprint& before, const Proof& proof, uint32_
   return WhyNewPartitions(before, proof, is_empty);
 }
 
-Blindness BlindnessOfKeys(const Fingerprint& before, const Proof& proof, IsEmpty is_empty) {
+bool ShowsNewRows(const Fingerprint& before, const Proof& proof, IsEmpty is_empty) {
   const Facts now = FingerprintOf(proof, /*timeline=*/0).facts;
   const auto differs = [&](const char* name) {
-    return FactOf(before.facts, name) != FactOf(now, name);
+    return before.facts.contains(name) && before.facts.at(name) != FactOf(now, name);
   };
-  if (differs("tables") || (differs("rules") && differs("key"))) return Blindness::kAllRows;
-  const TableComparison table(before.facts, now, proof.catalogue.families.front(),
-                              proof.uses.front());
-  if (!table.KeptKeys() || MayHaveGainedRows(before, proof, is_empty)) return Blindness::kAllRows;
-  return table.MayHaveLeftStream() ? Blindness::kLaterRows : Blindness::kNone;
+  const Family& family = proof.catalogue.families.front();
+  const TableComparison table(before.facts, now, family, proof.uses.front());
+  return !differs("tables") && !differs("items") && !differs("key") && table.KeptKeys() &&
+         !table.MayHaveLeftStream() && !MayHaveGainedRows(before, family, is_empty);
 }
 
-Blindness BlindnessSince(const Fingerprint& before, const Proof& proof, IsEmpty is_empty) {
+bool KeptDraftColumns(const Fingerprint& before, const Proof& proof) {
   const Facts now = FingerprintOf(proof, /*timeline=*/0).facts;
-  const TableComparison table(before.facts, now, proof.catalogue.families.front(),
-                              proof.uses.front());
-  return table.KeptDrafts() ? BlindnessOfKeys(before, proof, is_empty) : Blindness::kAllRows;
+  return TableComparison(before.facts, now, proof.catalogue.families.front(), proof.uses.front())
+      .KeptDrafts();
 }
 
-Blindness BlindnessAt(const TableGlance& now, const Fingerprint& before) {
-  if (before.facts.empty()) return Blindness::kNone;
-  const std::set<std::string> partitions(before.partitions.begin(), before.partitions.end());
-  const auto had = [&](const std::string& file) { return partitions.contains(file); };
-  const auto kept = [&](const auto& column) {
-    const auto then = before.facts.find(DraftFactOf(column.first));
-    return then == before.facts.end() || then->second == column.second;
-  };
-  if (FactOf(before.facts, "file " + now.id) != now.file ||
-      !std::ranges::all_of(now.partitions, had) || !std::ranges::all_of(now.columns, kept))
-    return Blindness::kAllRows;
-  const Names ids = absl::StrSplit(FactOf(before.facts, "published " + now.id), ' ');
-  const bool listed = ids.back().find_first_not_of("0123456789") == std::string::npos;
-  const bool stayed =
-      Has(now.published, ids.front()) && (!listed || Has(now.published, ids.back()));
-  return stayed ? Blindness::kNone : Blindness::kLaterRows;
-}
-
-Replacement ReplacementSince(const Fingerprint& before, const Proof& proof) {
-  const Facts now = FingerprintOf(proof, /*timeline=*/0).facts;
-  if (FactOf(before.facts, "items") != FactOf(now, "items")) return Replacement::kOtherItems;
-  if (FactOf(before.facts, "tables") != FactOf(now, "tables")) return Replacement::kTable;
-  const TableComparison table(before.facts, now, proof.catalogue.families.front(),
-                              proof.uses.front());
-  return table.KeptKeys() ? Replacement::kNone : Replacement::kOtherItems;
+bool EndedSameDrafts(const Fingerprint& before, const Mapping& mapping) {
+  return before.facts.contains("key") &&
+         FactOf(before.facts, "rules") == Shape(mapping, Relation());
 }
 
 bool WasRead(const Fingerprint& before, const Proof& proof, const std::string& column) {

@@ -25,36 +25,12 @@ using IsEmpty = absl::FunctionRef<bool(const Family::Member&)>;
 std::string WhyDistrusted(const Fingerprint& before, const Proof& proof, uint32_t timeline,
                           IsEmpty is_empty);
 
-// The rows that may have got their key without an INSERT or a changed key in the stream, or
-// whose drafts' columns may have been rewritten.
-enum class Blindness : uint8_t {
-  kNone,
-  kLaterRows,  // Only rows that were written since: the stream had a gap.
-  kAllRows,
-};
-// Requires a mapping with `delete_ends_drafts`.
-Blindness BlindnessSince(const Fingerprint& before, const Proof& proof, IsEmpty is_empty);
-// The same, whatever has happened to the drafts' columns.
-Blindness BlindnessOfKeys(const Fingerprint& before, const Proof& proof, IsEmpty is_empty);
-
-// The few facts of a table that a writer of drafts reads in each transaction.
-struct TableGlance {
-  std::string id;
-  std::string file;
-  Names partitions;                            // As Fingerprint's.
-  std::map<std::string, std::string> columns;  // The number and the version, by name.
-  Names published;  // The ids of all publications, and of the table's entries in them.
-};
-// The worst that BlindnessSince may find at the next look.
-Blindness BlindnessAt(const TableGlance& now, const Fingerprint& before);
-
-enum class Replacement : uint8_t {
-  kNone,
-  kTable,       // Another table has the name of the mapping's.
-  kOtherItems,  // The mapping names another table or key, or the keys may have been renumbered.
-};
-// Requires a mapping with `delete_ends_drafts`.
-Replacement ReplacementSince(const Fingerprint& before, const Proof& proof);
+// Whether an unbroken stream has shown each row that got its key since `before`.
+bool ShowsNewRows(const Fingerprint& before, const Proof& proof, IsEmpty is_empty);
+// Whether no column of a draft, or of the id, was rewritten or replaced since `before`.
+bool KeptDraftColumns(const Fingerprint& before, const Proof& proof);
+// Whether `before` was made under today's rules, by a daemon that ended the drafts of deleted rows.
+bool EndedSameDrafts(const Fingerprint& before, const Mapping& mapping);
 
 // Whether the mapping read this column of its table under `before`, by any name.
 bool WasRead(const Fingerprint& before, const Proof& proof, const std::string& column);

@@ -7,8 +7,25 @@
 
 namespace fastpath::hybrid {
 
+namespace {
+
+// The drafts' columns change only together with the row's id or version.
+void FoldDrafts(const client::ProjectedDrafts& older, client::ProjectedDrafts& newer) {
+  newer.adopts &= older.adopts;
+  if (!newer.left_out || older.row != newer.row || older.saved != newer.saved) return;
+  newer.values = older.values;
+  newer.left_out = older.left_out;
+}
+
+}  // namespace
+
 bool Fold(const client::Projection& older, client::Projection& newer) {
-  if (older.gone || newer.gone) return newer.left_out.empty();
+  if (older.drafts.has_value() != newer.drafts.has_value()) return false;
+  if (older.drafts && older.drafts->names != newer.drafts->names) return false;
+  if ((older.gone || newer.gone) && !newer.left_out.empty()) return false;
+  if (older.drafts) FoldDrafts(*older.drafts, *newer.drafts);
+  // The first deletion is the one that ends the item's drafts.
+  if (older.drafts && older.gone && newer.gone) newer.drafts->copy = older.drafts->copy;
   std::vector<std::string> still;
   for (std::string& name : newer.left_out) {
     const auto& unknown = older.left_out;

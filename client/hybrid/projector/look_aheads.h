@@ -1,8 +1,9 @@
-// Says how much further a join's mapping must be served before its items have a commit.
+// Says how much further a mapping must be served before its items have a commit.
 //
 // After a change of a joined row, a search finds its items in a later snapshot. The search misses
 // an item that a later commit has unlinked, so this item is old until that commit is read too. That
 // commit has changed a table nearer to the root, and its own search can miss the item again.
+// Likewise, an item lacks its drafts if their reread finds that the row was replaced since.
 //
 // Pure. One owner at a time. Memory: kLimit searches for each mapping.
 #pragma once
@@ -28,12 +29,13 @@ class LookAheads {
  public:
   static constexpr size_t kLimit = 64;  // Past it, the two oldest count as one.
 
-  // Call it in the order of the mapping's commits.
-  void Note(const std::string& mapping, const LookAhead& search) {
+  // Raise uses only the last search that fits, so each one covers those before it.
+  void Note(const std::string& mapping, LookAhead search) {
     std::deque<LookAhead>& searches = searches_[mapping];
+    if (!searches.empty()) search.end = std::max(search.end, searches.back().end);
     searches.push_back(search);
     if (searches.size() <= kLimit) return;
-    searches[1].first = searches[0].first;
+    searches[1].first = std::min(searches[0].first, searches[1].first);
     searches[1].inner |= searches[0].inner;
     searches.pop_front();
   }

@@ -15,6 +15,7 @@
 #include "partition/model/codec.h"
 #include "partition/model/encoded.h"
 #include "partition/model/key.h"
+#include "partition/model/row_id.h"
 #include "partition/requests/aside_hashes.h"
 #include "partition/requests/barrier_index.h"
 #include "partition/requests/barrier_range.h"
@@ -59,6 +60,8 @@ void AddLackOfOthers(const BoundMapping& mapping, KeyHashes& row) {
   std::vector<std::string> names = mapping.owned();
   for (const AttributeRule& draft : mapping.mapping().write_behind)
     names.push_back(draft.attribute);
+  if (mapping.mapping().has_drafts())
+    names.insert(names.end(), {model::kRowAttribute, model::kSavedAttribute});
   const std::set<uint64_t> known(row.values.begin(), row.values.end());
   for (const std::string& name : names) {
     const uint64_t attribute = requests::AsideKnows(name);

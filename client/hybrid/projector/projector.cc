@@ -10,6 +10,7 @@
 #include "client/hybrid/projector/fold.h"
 #include "client/hybrid/projector/notes.h"
 #include "client/hybrid/projector/work.h"
+#include "client/hybrid/rows/row_ids.h"
 #include "partition/model/key.h"
 
 namespace fastpath::hybrid {
@@ -46,19 +47,11 @@ void FillIn(Change& change, const client::Projection& read) {
   change.row.left_out.clear();
 }
 
-bool MayMeetOldDrafts(const Change& change) {
-  const SeedCause& cause = change.cause;
-  return !change.row.gone && !change.cleared &&
-         (cause.inserted || cause.deletion != nullptr || cause.doubted != nullptr);
-}
-
 }  // namespace
 
 bool Join(const Change& older, Change& newer) {
   if (!Fold(older.row, newer.row)) return false;
-  newer.cause.inserted |= older.cause.inserted;
-  if (newer.cause.doubted == nullptr) newer.cause.doubted = older.cause.doubted;
-  if (newer.cause.deletion == nullptr) newer.cause.deletion = older.cause.deletion;
+  newer.moved |= older.moved;
   newer.former.insert(newer.former.end(), older.former.begin(), older.former.end());
   for (size_t i = 0; i < older.names.size(); ++i) {
     if (i == 0 && !newer.names.empty() && newer.names[0] == older.names[0]) continue;
@@ -68,11 +61,11 @@ bool Join(const Change& older, Change& newer) {
 }
 
 Projector::Projector(client::Client& client, Records& records, Rereader& rereader,
-                     Counters& counters, Seeds* seeds)
+                     Counters& counters, BirthNotes* births)
     : client_(client),
       rereader_(rereader),
       counters_(counters),
-      seeds_(seeds),
+      births_(births),
       retries_(counters),
       asides_(client, records, retries_, counters) {}
 
@@ -89,8 +82,7 @@ void Projector::Run(const WorkPtr& work, size_t index) {
   if (retries_.closed()) return;
   for (; index < work->changes.size(); ++index) {
     const Change& change = work->changes[index];
-    if (MayMeetOldDrafts(change) && seeds_ != nullptr && seeds_->Wants(change.row.source))
-      return ClearDraftsFirst(work, index);
+    if (NeedsLook(change)) return LookFirst(work, index);
     if (asides_.Touch(change.row.source, change.names) && change.partial != nullptr) {
       return ReadFirst(work, index);
     }
@@ -100,20 +92,42 @@ void Projector::Run(const WorkPtr& work, size_t index) {
   RunTogether(work);
 }
 
-// Otherwise readers would see the new row with the old one's drafts until it is seeded. Most new
-// rows have no item, and skip the seeder. Its refusal comes again with the seeds.
-void Projector::ClearDraftsFirst(const WorkPtr& work, size_t index) {
-  work->changes[index].cleared = true;
-  client_.Get(work->changes[index].row.key, client::GetOptions().NoFresh())
-      .Then([this, work, index](const Result<client::GetAnswer>& got) {
-        if (retries_.closed()) return;
-        if (got.ok() && !got->item) return Run(work, index);
-        const Change& change = work->changes[index];
-        SeedCause cause = change.cause;
-        cause.before_row = true;
-        seeds_->Add({change.row.source, change.row.key, /*gone=*/false, std::move(cause),
-                     [this, work, index](const absl::Status&) { Run(work, index); },
-                     work->drop(index)});
+bool Projector::NeedsLook(const Change& change) const {
+  const bool doubted = births_ != nullptr && change.key && change.key->binding->doubted_us != 0;
+  return !change.looked && (change.row.gone ? change.moved : doubted);
+}
+
+// A pending draft of a moved row ends as by a copy, so that it stays in the list. After a gap in
+// the stream, an item with another id tells that its key has had another row, and so other
+// snapshots.
+void Projector::LookFirst(const WorkPtr& work, size_t index) {
+  if (retries_.closed()) return;
+  Change& change = work->changes[index];
+  const auto go_on = [this, work, index] {
+    work->changes[index].looked = true;
+    Run(work, index);
+  };
+  const auto repeat = [this, work, index](const client::Failure& failure) {
+    retries_.Later(failure, [this, work, index] { LookFirst(work, index); });
+  };
+  if (work->dropped(index)) return go_on();
+  if (change.row.gone) {
+    return client_.GetOwed(change.row.key)
+        .Then([&change, go_on, repeat](const Result<std::optional<client::OwedRow>>& owed) {
+          if (!owed.ok()) return repeat(owed.failure());
+          change.row.drafts->copy |= owed->has_value();
+          go_on();
+        });
+  }
+  client_
+      .Get(change.row.key,
+           client::GetOptions().NoFresh().Projection({client::Path(model::kRowAttribute)}))
+      .Then([this, &change, go_on, repeat](const Result<client::GetAnswer>& got) {
+        if (!got.ok()) return repeat(got.failure());
+        const std::string id = got->item ? RowIdIn(*got->item).row : "";
+        if (id.empty() || id == change.row.drafts->row || retries_.closed()) return go_on();
+        births_->Add(change.row.source,
+                     {change.row.key, change.key->binding->doubted_us, kDoubtedAt}, go_on);
       });
 }
 
@@ -166,14 +180,14 @@ void Projector::OnAnswer(const WorkPtr& work, size_t index, const ProjectAnswer&
   if (answer.stale) ++counters_.stale;
   if (answer.too_old) work->end = End::kTooOld;
   Change& change = work->changes[index];
-  change.cause.stale = answer.stale;
+  change.lacks_drafts =
+      change.key != nullptr && std::ranges::count(answer.missing, model::kRowAttribute) > 0;
   // An earlier stream may have written this change without the values that it has now.
   const bool ignored =
       answer.stale && std::count(work->read_first.begin(), work->read_first.end(), index) > 0;
-  if (change.partial != nullptr && (ignored || !answer.missing.empty()))
+  if (change.partial != nullptr && (ignored || answer.missing.size() > size_t{change.lacks_drafts}))
     return ReadAgain(work, index);
-  const bool whole = change.row.left_out.empty();
-  answer.too_old ? Settle(work, index, whole) : Seed(work, index, whole);
+  BringDrafts(work, index, /*whole=*/change.row.left_out.empty());
 }
 
 void Projector::OnFailure(const WorkPtr& work, size_t index, const client::Failure& failure) {
@@ -220,8 +234,9 @@ void Projector::ReadAgain(const WorkPtr& work, size_t index) {
   rereader_.Read(change.partial, position, work->drop(index),
                  [this, work, index](absl::StatusOr<std::optional<client::Projection>> row) {
                    if (retries_.closed()) return;
-                   if (row.ok() && *row) return Complete(work, index, **std::move(row));
-                   OnNotRead(work, index, row.status());
+                   if (!row.ok() || !*row) return OnNotRead(work, index, row.status());
+                   (*row)->drafts.reset();
+                   Complete(work, index, **std::move(row), /*whole=*/true);
                  });
 }
 
@@ -231,16 +246,35 @@ void Projector::OnNotRead(const WorkPtr& work, size_t index, const absl::Status&
   Refuse(work, index, Words(status));
 }
 
-void Projector::Complete(const WorkPtr& work, size_t index, client::Projection row) {
+void Projector::Complete(const WorkPtr& work, size_t index, client::Projection row, bool whole) {
   if (work->dropped(index)) return EndDropped(work);
-  client_.Project(row).Then([this, work, index, row](Result<ProjectAnswer> result) mutable {
+  client_.Project(row).Then([this, work, index, row, whole](Result<ProjectAnswer> result) mutable {
     if (retries_.closed()) return;
-    if (result.ok() || result.code() == api::TOO_OLD) return Seed(work, index, /*whole=*/true);
+    if (result.ok() || result.code() == api::TOO_OLD) return BringDrafts(work, index, whole);
     if (Refuses(result.code())) return Refuse(work, index, result.message());
-    retries_.Later(result.failure(), [this, work, index, row = std::move(row)]() mutable {
-      Complete(work, index, std::move(row));
+    NoteFailure(*work, index, result.failure());
+    retries_.Later(result.failure(), [this, work, index, row = std::move(row), whole]() mutable {
+      Complete(work, index, std::move(row), whole);
     });
   });
+}
+
+void Projector::BringDrafts(const WorkPtr& work, size_t index, bool whole) {
+  Change& change = work->changes[index];
+  if (!std::exchange(change.lacks_drafts, false)) return Settle(work, index, whole);
+  ++counters_.reread;
+  rereader_.ReadDrafts(
+      change.key, change.row.drafts->row, PositionOf(change.row), work->drop(index),
+      [this, work, index, whole](absl::StatusOr<std::optional<client::Projection>> read) {
+        if (retries_.closed()) return;
+        if (!read.ok() || !*read) return OnNotRead(work, index, read.status());
+        client::Projection row = work->changes[index].row;
+        row.drafts->values = std::move((*read)->drafts->values);
+        row.drafts->saved = (*read)->drafts->saved;
+        row.drafts->left_out = false;
+        row.drafts->reread = true;
+        Complete(work, index, std::move(row), whole);
+      });
 }
 
 // ------------------------------------------------------------- rows set aside
@@ -254,7 +288,7 @@ void Projector::SetCopiedAside(Aside aside, PartialRowPtr key, Done done) {
   Position after = aside.position;  // After the snapshot, and before every change that it lacks.
   ++after.ordinal;
   const WorkPtr work = AddAlone(aside.mapping, std::move(done));
-  auto on_row = [this, work, mapping = aside.mapping, name = aside.row,
+  auto on_row = [this, work, mapping = aside.mapping, name = aside.row, key,
                  after](absl::StatusOr<std::optional<client::Projection>> row) {
     if (retries_.closed()) return;
     if (!row.ok()) return EndOne(work);
@@ -263,7 +297,12 @@ void Projector::SetCopiedAside(Aside aside, PartialRowPtr key, Done done) {
       EndOne(work);
     };
     if (!*row) return Forget(mapping, {name}, after, std::move(end));
-    Submit({{.row = **std::move(row), .names = {name}}}, std::move(end));
+    Change change{.row = **std::move(row), .names = {name}};
+    if (change.row.drafts) {
+      change.row.drafts->adopts = false;  // The row may be newer than the stream.
+      change.key = key;
+    }
+    Submit({std::move(change)}, std::move(end));
   };
   asides_.Put(std::move(aside), work->drop(0),
               [this, work, key = std::move(key), after, on_row = std::move(on_row)] {
@@ -282,25 +321,6 @@ void Projector::Refuse(const WorkPtr& work, size_t index, const std::string& rea
   const std::string row = change.names.empty() ? LaneOf(change.row) : change.names.front();
   asides_.Put({change.row.source, row, PositionOf(change.row), reason, HashesOf(change.row)},
               work->drop(index), [this, work, index] { Settle(work, index, /*whole=*/false); });
-}
-
-void Projector::Seed(const WorkPtr& work, size_t index, bool whole) {
-  const Change& change = work->changes[index];
-  if (seeds_ == nullptr || !seeds_->Wants(change.row.source)) return Settle(work, index, whole);
-  seeds_->Add({change.row.source, change.row.key, change.row.gone, change.cause,
-               [this, work, index, whole](const absl::Status& refusal) {
-                 if (retries_.closed()) return;
-                 if (refusal.ok()) return Settle(work, index, whole);
-                 Refuse(work, index, "its drafts are not seeded: " + Words(refusal));
-               },
-               work->drop(index)});
-}
-
-void Projector::SeedAlone(const std::string& mapping, client::Key key, bool gone, SeedCause cause,
-                          Done done) {
-  const WorkPtr work = AddAlone(mapping, std::move(done));
-  seeds_->Add({mapping, std::move(key), gone, std::move(cause),
-               [this, work](const absl::Status&) { EndOne(work); }, work->drop(0)});
 }
 
 // The next change of the item runs only now. Otherwise it could end before this one writes a note,

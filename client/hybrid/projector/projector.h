@@ -1,8 +1,9 @@
 // Writes row changes to Fastpath: many at once, and those of one item in turn. It repeats a write
 // until the outcome is certain. Fences make repeated and late writes harmless. Fastpath's answers:
 //
-//   written, or STALE         the change has ended, after its seeds (seeds.h)
+//   written, or STALE         the change has ended
 //   values missing            reads the row again (reread.h), and writes the missing values
+//   drafts missing            reads them again, and repeats the change with them
 //   TOO_LARGE, INVALID        sets the row aside (asides.h); the change has ended
 //   TOO_OLD                   Fastpath has forgotten whether the row was deleted since. The
 //                             change has ended as kTooOld
@@ -32,11 +33,11 @@
 #include "absl/status/status.h"
 #include "client/client.h"
 #include "client/hybrid/projector/asides.h"
+#include "client/hybrid/projector/birth_notes.h"
 #include "client/hybrid/projector/counters.h"
 #include "client/hybrid/projector/lanes.h"
 #include "client/hybrid/projector/reread.h"
 #include "client/hybrid/projector/retries.h"
-#include "client/hybrid/projector/seeds.h"
 #include "client/hybrid/state/records.h"
 #include "client/project.h"
 
@@ -52,8 +53,11 @@ struct Change {
   // Names that the row gave up in changes that Join has merged into this one. Another row may have
   // such a name since its position.
   std::vector<std::pair<std::string, Position>> former = {};
-  SeedCause cause = {};
-  bool cleared = false;  // The drafts of an earlier row have left the item.
+  // The rest is for a mapping with drafts.
+  PartialRowPtr key = nullptr;  // Finds the row, unless it is gone.
+  bool moved = false;           // A row has left this key, and may have another one now.
+  bool looked = false;          // LookFirst has run.
+  bool lacks_drafts = false;    // Fastpath has asked for the drafts' columns.
 };
 // Merges `older` into `newer`. False: they cannot be merged, and nothing changed.
 bool Join(const Change& older, Change& newer);
@@ -64,7 +68,7 @@ class Projector {
   using Done = absl::AnyInvocable<void(End)>;
 
   Projector(client::Client& client, Records& records, Rereader& rereader, Counters& counters,
-            Seeds* seeds = nullptr);
+            BirthNotes* births = nullptr);
   ~Projector();
 
   // Reads which rows are set aside.
@@ -86,10 +90,6 @@ class Projector {
   // The row is deleted, and has no item: removes notes of the row.
   void Forget(const std::string& mapping, const std::vector<std::string>& names,
               const Position& position, Done done);
-
-  // Only seeds the item, whose row a copy brings. Requires seeds.
-  void SeedAlone(const std::string& mapping, client::Key key, bool gone, SeedCause cause,
-                 Done done);
 
   bool HasRowsSetAside(const std::string& mapping) { return asides_.HasAny(mapping); }
   // The mapping's notes that are older than `before`, without reasons.
@@ -117,8 +117,8 @@ class Projector {
   bool HasDropped(const std::string& mapping);
   void BeginCopy(const std::string& mapping);
 
-  // Rows and deletions from before this position end as kTooOld from now on. Deletions at the
-  // lowest position pass, since they only end drafts. Requires that the stream is past it.
+  // Rows and deletions from before this position end as kTooOld from now on.
+  // Requires that the stream is past it.
   void RefuseSnapshotsBefore(const std::string& mapping, const Position& position);
   bool RefusesSnapshot(const std::string& mapping, const Position& position);
   // Readers wait for the mapping's writes. So for a few seconds, WaitForRoom leaves a copy few open
@@ -164,22 +164,23 @@ class Projector {
   bool JoinLocked(const std::string& lane, Change& change, Done& done);
   // Prepares the changes from `index` on, and then writes all that are left.
   void Run(const WorkPtr& work, size_t index = 0);
-  // Removes the drafts that the item may have from an earlier row, and runs the change again.
-  void ClearDraftsFirst(const WorkPtr& work, size_t index);
+  bool NeedsLook(const Change& change) const;
+  // Asks Fastpath about the item's former row, and runs the change again.
+  void LookFirst(const WorkPtr& work, size_t index);
   void ReadFirst(const WorkPtr& work, size_t index);
   void RunTogether(const WorkPtr& work);
   void RunOne(const WorkPtr& work, size_t index);
   void OnAnswer(const WorkPtr& work, size_t index, const client::ProjectAnswer& answer);
   void OnFailure(const WorkPtr& work, size_t index, const client::Failure& failure);
   void ReadAgain(const WorkPtr& work, size_t index);
-  void Complete(const WorkPtr& work, size_t index, client::Projection row);
+  void Complete(const WorkPtr& work, size_t index, client::Projection row, bool whole);
+  // Sends the drafts' columns if Fastpath has asked for them, and settles.
+  void BringDrafts(const WorkPtr& work, size_t index, bool whole);
   void EndDropped(const WorkPtr& work);
   // These three end a change. Refuse sets the row aside.
   void Refuse(const WorkPtr& work, size_t index, const std::string& reason);
   // `whole`: Fastpath has all values of the row, or its deletion.
   void Settle(const WorkPtr& work, size_t index, bool whole);
-  // Seeds the item's drafts (seeds.h), then settles.
-  void Seed(const WorkPtr& work, size_t index, bool whole);
   void OnNotRead(const WorkPtr& work, size_t index, const absl::Status& status);
   // Lets the next changes of these items run.
   void Release(const WorkPtr& work);
@@ -188,7 +189,7 @@ class Projector {
   client::Client& client_;
   Rereader& rereader_;
   Counters& counters_;
-  Seeds* const seeds_;  // May be null.
+  BirthNotes* const births_;  // May be null.
   Retries retries_;
   Asides asides_;
 

@@ -26,12 +26,16 @@ constexpr std::chrono::seconds kBusyFor{5};
 constexpr std::chrono::milliseconds kUnansweredAfter{200};
 constexpr std::chrono::seconds kRefusedFor{15};  // The client itself repeats a write for 10 s.
 
-size_t WeightOf(const Change& change) { return 1 + MemoryOfItem(change.row.values) / kWeightBytes; }
+size_t WeightOf(const Change& change) {
+  const size_t drafts = change.row.drafts ? MemoryOfItem(change.row.drafts->values) : 0;
+  return 1 + (MemoryOfItem(change.row.values) + drafts) / kWeightBytes;
+}
 
 bool LiesInTheTable(const client::Failure& failure) {
   switch (failure.code) {
     case api::TABLE_NOT_FOUND:
     case api::TABLE_BUSY:
+    case api::BACKLOG_FULL:
     case api::ACCESS_DENIED:
     case api::CONFLICT:
     case api::TRANSACTION_CANCELLED:
@@ -233,8 +237,7 @@ void Projector::Submit(std::vector<Change> changes, Done done) {
       if (first.row.source != busy_) other_busy_until_ = busy_until_;
       busy_ = first.row.source;
       busy_until_ = Clock::now() + kBusyFor;
-    } else if (first.row.position < ShareLocked(first.row.source)->oldest_snapshot &&
-               !(first.row.gone && first.row.position == Position{}.Encode())) {
+    } else if (first.row.position < ShareLocked(first.row.source)->oldest_snapshot) {
       lock.unlock();
       return done(End::kTooOld);
     }
@@ -260,8 +263,6 @@ bool Projector::JoinLocked(const std::string& lane, Change& change, Done& done) 
   Work& work = *found->second;
   Change& older = work.changes[0];
   const bool next = older.in_turn && change.in_turn && older.row.position < change.row.position;
-  // After a crash, a newer row in the item has to prove that the deletion's drafts are gone.
-  if (older.cause.deletion != nullptr && older.cause.deletion->first) return false;
   if (!next || work.dropped(0) || !Join(older, change)) return false;
   older = std::move(change);
   work.done.push_back(std::move(done));

@@ -11,6 +11,7 @@
 #include "client/hybrid/join/whole_rows.h"
 #include "client/hybrid/mapping/secrets.h"
 #include "client/hybrid/postgres/texts.h"
+#include "client/hybrid/projector/id_columns.h"
 #include "client/hybrid/rows/binding.h"
 #include "partition/model/key.h"
 
@@ -82,6 +83,7 @@ void ProveTables(const Mapping& mapping, const std::string& server, Proof& proof
   for (const auto& [schema, name] : TablesOf(mapping)) {
     if (const Family* const family = proof.catalogue.Find(schema, name)) {
       AddHazards(TableHazards(proof.catalogue.publication, *family), proof);
+      if (mapping.has_drafts()) AddHazards(IdHazards(mapping, *family), proof);
     } else {
       proof.hazards.push_back({cause::kTable, absl::StrCat("there is no table ", schema, ".", name,
                                                            " (PostgreSQL at ", server, ")")});
@@ -263,8 +265,9 @@ absl::StatusOr<Proof> Prove(Postgres& postgres, const Mapping& mapping, Catalogu
     AddHazards(EmbeddedSecrets(mapping, proof.source, types), proof);
   }
   for (const Family& family : proof.catalogue.families) {
-    proof.uses.push_back(UseOf(mapping, proof, family));
-    AddHazards(UseHazards(proof.catalogue.publication, family, proof.uses.back()), proof);
+    TableUse sent = proof.uses.emplace_back(UseOf(mapping, proof, family));
+    for (std::string& column : mapping.DraftColumns()) sent.read.push_back(std::move(column));
+    AddHazards(UseHazards(proof.catalogue.publication, family, sent), proof);
   }
   std::stable_partition(proof.hazards.begin(), proof.hazards.end(),
                         [](const Hazard& hazard) { return hazard.doubt.empty(); });

@@ -15,6 +15,8 @@ namespace {
 
 constexpr size_t kRereadThreads = 3;
 constexpr std::chrono::seconds kStatementLimit{5};  // For one row by its key.
+// The next row's reread may come too late as well. A wait follows at most so many rows.
+constexpr size_t kReplacedRowsLimit = 4;
 
 uint64_t TakeNumber(std::string_view& text) {
   uint64_t number = 0;
@@ -33,17 +35,37 @@ bool IsOfKey(const Binding& binding, size_t column) {
   });
 }
 
+// Empty: the mapping has no drafts, or only the row's key is known.
+std::string IdOfPartial(const PartialRow& partial) {
+  const BoundMapping& mapping = partial.binding->mapping;
+  return mapping.mapping().has_drafts() ? partial.row[mapping.id_column()].text : "";
+}
+
 // The role may have no right to read the others, and they may have been dropped since.
 std::vector<size_t> MappedColumns(const Binding& binding) {
-  const auto& attributes = binding.mapping.attributes();
   std::vector<size_t> columns;
   for (size_t i = 0; i < binding.relation.columns.size(); ++i) {
-    const auto reads = [i](const auto& attribute) { return attribute.source.column == i; };
-    if (IsOfKey(binding, i) || std::any_of(attributes.begin(), attributes.end(), reads)) {
-      columns.push_back(i);
-    }
+    if (binding.mapping.Needs(i)) columns.push_back(i);
   }
   return columns;
+}
+
+// A draft's column may have been renamed since the change, which causes no copy.
+absl::StatusOr<Relation> WithPresentNames(Postgres& postgres, const Binding& binding) {
+  Relation relation = binding.relation;
+  for (const AttributeRule& rule : binding.mapping.mapping().write_behind) {
+    if (rule.was.empty()) continue;
+    const absl::StatusOr<Rows> name = postgres.Query(
+        absl::StrCat("SELECT attname FROM pg_catalog.pg_attribute WHERE attrelid = ", relation.id,
+                     " AND attname IN (", postgres.Quote(rule.column), ", ",
+                     postgres.Quote(rule.was), ")"),
+        "read the name of a draft's column");
+    if (!name.ok()) return name.status();
+    for (Column& column : relation.columns) {
+      if (name->size() == 1 && rule.HasColumn(column.name)) column.name = name->text(0, 0);
+    }
+  }
+  return relation;
 }
 
 // By the mapping's key. The replica identity may be the whole row: then its other values may have
@@ -101,24 +123,45 @@ PartialRowPtr KeyOfRow(BindingPtr binding, const Row& row) {
   return std::make_shared<PartialRow>(PartialRow{std::move(binding), std::move(key)});
 }
 
-Rereader::Rereader(const PostgresOptions& postgres)
+PartialRowPtr KeyOfChange(BindingPtr binding, const RowChange& change, uint32_t transaction) {
+  Row key(change.now.size(), Datum::Unchanged());
+  for (size_t i = 0; i < key.size(); ++i) {
+    if (!IsOfKey(*binding, i)) continue;
+    const bool is_old = change.old && change.now[i].kind == Datum::Kind::kUnchanged;
+    key[i] = is_old ? (*change.old)[i] : change.now[i];
+  }
+  return std::make_shared<PartialRow>(PartialRow{std::move(binding), std::move(key), transaction});
+}
+
+Rereader::Rereader(const PostgresOptions& postgres, LookedAhead looked_ahead)
     : options_([&] {
         PostgresOptions options = postgres;
         options.statement_limit = kStatementLimit;
         return options;
       }()),
+      looked_ahead_(std::move(looked_ahead)),
       turns_({kRereadThreads, 1}, std::stop_source(), std::bind_front(&Rereader::Serve, this)) {}
 
 void Rereader::Read(PartialRowPtr row, const Position& position, std::stop_token drop, Done done) {
   const std::string mapping = row->binding->name();
-  turns_.Add(mapping, {std::move(row), position, std::move(drop), std::move(done)});
+  const bool patient = row->transaction != 0;
+  std::string id = IdOfPartial(*row);
+  turns_.Add(mapping,
+             {std::move(row), position, std::move(drop), std::move(done), patient, std::move(id)});
+}
+
+void Rereader::ReadDrafts(PartialRowPtr row, std::string id, const Position& position,
+                          std::stop_token drop, Done done) {
+  const std::string mapping = row->binding->name();
+  turns_.Add(mapping,
+             {std::move(row), position, std::move(drop), std::move(done), true, std::move(id)});
 }
 
 void Rereader::Serve(Connection& postgres, Requests::Turn& turn) const {
   Request& request = turn.jobs.front();
   const absl::Status cancelled = absl::CancelledError("the row was not read again");
   auto answer = request.drop.stop_requested() ? cancelled : Answer(postgres, request);
-  if (absl::IsUnavailable(answer.status()) && request.row->transaction == 0) answer = cancelled;
+  if (absl::IsUnavailable(answer.status()) && !request.patient) answer = cancelled;
   turn.failed = absl::IsUnavailable(answer.status());
   turn.failed ? turn.later.push_back(std::move(request)) : request.done(std::move(answer));
   turn.jobs.clear();
@@ -136,7 +179,9 @@ absl::StatusOr<Rows> Rereader::Select(Connection& postgres, const PartialRow& ro
     if (!set.ok()) return absl::UnavailableError(set.status().message());
     postgres = *std::move(made);
   }
-  const Relation& relation = row.binding->relation;
+  const absl::StatusOr<Relation> present = WithPresentNames(*postgres, *row.binding);
+  if (!present.ok()) return postgres.reset(), absl::UnavailableError(present.status().message());
+  const Relation& relation = *present;
   std::string sql =
       "SELECT pg_catalog.pg_current_snapshot(), t.* FROM (SELECT) one LEFT JOIN (SELECT true";
   for (const size_t i : columns) {
@@ -146,7 +191,9 @@ absl::StatusOr<Rows> Rereader::Select(Connection& postgres, const PartialRow& ro
                   " LIMIT 1) t ON true");
   absl::StatusOr<Rows> rows =
       postgres->Query(InZone(relation.time_zone) + sql, "read the row again");
-  if (rows.ok() || !RefusalMayPass(rows.status())) return rows;
+  if (rows.ok()) return rows;
+  const bool renamed = WithPresentNames(*postgres, *row.binding).value_or(relation) != relation;
+  if (!renamed && !RefusalMayPass(rows.status())) return rows;
   postgres.reset();
   return absl::UnavailableError(rows.status().message());
 }
@@ -160,13 +207,15 @@ absl::StatusOr<std::optional<client::Projection>> Rereader::Answer(Connection& p
   if (partial.transaction != 0 && !Sees(rows->text(0, 0), partial.transaction)) {
     return absl::UnavailableError("queries do not see the change yet");
   }
-  if (rows->null(0, 1)) return std::nullopt;
+  if (rows->null(0, 1)) return Gone(postgres, request);
   Row values = RowForItem(*rows, 0, 2);
   RowChange change;
   change.relation = partial.binding->relation.id;
   change.now.resize(partial.row.size());
   for (size_t i = 0; i < columns.size(); ++i) change.now[columns[i]] = std::move(values[i]);
   const BoundMapping& mapping = partial.binding->mapping;
+  if (!request.id.empty() && change.now[mapping.id_column()].text != request.id)
+    return Gone(postgres, request);
   absl::StatusOr<std::vector<client::Projection>> made =
       mapping.Projections(change, request.position);
   if (!made.ok()) return made.status();
@@ -174,8 +223,25 @@ absl::StatusOr<std::optional<client::Projection>> Rereader::Answer(Connection& p
   const absl::StatusOr<client::Key> key = mapping.KeyOf(partial.row);
   const client::Key& found = made->front().key;
   if (!key.ok() || key->partition != found.partition || key->sort != found.sort)
-    return std::nullopt;
+    return Gone(postgres, request);
   return std::move(made->front());
+}
+
+absl::StatusOr<std::optional<client::Projection>> Rereader::Gone(Connection& postgres,
+                                                                 const Request& request) const {
+  if (!looked_ahead_ || request.id.empty()) return std::nullopt;
+  const absl::StatusOr<Rows> rows =
+      postgres->Query("SELECT pg_catalog.pg_current_wal_insert_lsn()", "read the end of the log");
+  const absl::StatusOr<Lsn> end = rows.ok() ? ParseLsn(rows->text(0, 0)) : rows.status();
+  if (!end.ok()) return postgres.reset(), absl::UnavailableError(end.status().message());
+  // The next stream may follow a server whose log is shorter.
+  if (!request.drop.stop_requested()) {
+    looked_ahead_(request.row->binding->name(), {.first = request.position.commit,
+                                                 .end = *end,
+                                                 .inner = true,
+                                                 .depth = kReplacedRowsLimit});
+  }
+  return std::nullopt;
 }
 
 }  // namespace fastpath::hybrid

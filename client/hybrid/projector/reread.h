@@ -9,6 +9,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <stop_token>
@@ -19,6 +20,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "client/hybrid/postgres/postgres.h"
+#include "client/hybrid/projector/look_aheads.h"
 #include "client/hybrid/rows/binding.h"
 #include "client/hybrid/workers/turns.h"
 #include "client/project.h"
@@ -35,8 +37,9 @@ using PartialRowPtr = std::shared_ptr<const PartialRow>;
 
 // For a change that left values out.
 PartialRowPtr PartialRowOf(BindingPtr binding, const RowChange& change, uint32_t transaction);
-// For a row of a copy: keeps only its key.
+// These two keep only the key.
 PartialRowPtr KeyOfRow(BindingPtr binding, const Row& row);
+PartialRowPtr KeyOfChange(BindingPtr binding, const RowChange& change, uint32_t transaction);
 
 // Whether the snapshot shows what the transaction did. `snapshot`: as pg_current_snapshot() prints
 // it, "xmin:xmax:xip,xip". `transaction`: the lower 32 bits of its number, as the stream has them.
@@ -44,19 +47,25 @@ bool Sees(std::string_view snapshot, uint32_t transaction);
 
 class Rereader {
  public:
-  // Nothing: the row is gone or has another key, and the stream will bring that change.
+  // Nothing: the row is gone, or has another key or id, and the stream will bring that change.
   //   Cancelled           the request was given up
   //   InvalidArgument     no item can hold the row
   //   FailedPrecondition  PostgreSQL refuses to read it
   using Done = absl::AnyInvocable<void(absl::StatusOr<std::optional<client::Projection>>)>;
 
-  explicit Rereader(const PostgresOptions& postgres);
+  // Runs before such an answer for a mapping with drafts, so that waits cover that change too.
+  using LookedAhead = std::function<void(const std::string& mapping, const LookAhead&)>;
+
+  explicit Rereader(const PostgresOptions& postgres, LookedAhead looked_ahead = nullptr);
   // Open requests are never answered.
   void Stop() { turns_.Stop(); }
 
   // The result gets `position`. Tries until PostgreSQL answers; for a row of a copy only once.
   // `drop` gives the request up: after a failover PostgreSQL may not have its transaction at all.
   void Read(PartialRowPtr row, const Position& position, std::stop_token drop, Done done);
+  // The same for the drafts of the row with this id. It does not give up for a row of a copy.
+  void ReadDrafts(PartialRowPtr row, std::string id, const Position& position, std::stop_token drop,
+                  Done done);
 
  private:
   struct Request {
@@ -64,6 +73,8 @@ class Rereader {
     Position position;
     std::stop_token drop;
     Done done;
+    bool patient = false;
+    std::string id = {};  // Empty: any row with the key will do.
   };
   using Connection = std::optional<Postgres>;
   using Requests = Turns<Request, Connection>;
@@ -72,10 +83,14 @@ class Rereader {
   // Unavailable: try again later.
   absl::StatusOr<std::optional<client::Projection>> Answer(Connection& postgres,
                                                            const Request& request) const;
+  // The answer for a row that is no longer there.
+  absl::StatusOr<std::optional<client::Projection>> Gone(Connection& postgres,
+                                                         const Request& request) const;
   absl::StatusOr<Rows> Select(Connection& postgres, const PartialRow& row,
                               const std::vector<size_t>& columns) const;
 
   const PostgresOptions options_;
+  const LookedAhead looked_ahead_;
   Requests turns_;
 };
 

@@ -282,8 +282,7 @@ absl::StatusOr<Start> PrepareSlot(const PostgresOptions& options, Postgres& post
   const absl::StatusOr<ServerState> server = ReadServer(*replication, record);
   if (!server.ok()) return server.status();
   const Verdict verdict = Judge(record, *server, *slot);
-  Start start{record.value_or(PairRecord{}), *slot ? (*slot)->confirmed : 0, verdict.new_start,
-              verdict.other_history || wish.set_back};
+  Start start{record.value_or(PairRecord{}), *slot ? (*slot)->confirmed : 0, verdict.new_start};
   if (wish.set_back && start.new_start.empty()) {
     start.new_start = "PostgreSQL's log has other commits than the pair has read: it was set back";
   }

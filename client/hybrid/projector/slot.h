@@ -84,7 +84,6 @@ struct Start {
   PairRecord record;
   Lsn slot = 0;           // Where the stream will begin.
   std::string new_start;  // These two are as in Verdict.
-  bool other_history = false;
 };
 struct SlotWish {
   std::chrono::milliseconds limit;  // How long to wait for open transactions when a slot is made.

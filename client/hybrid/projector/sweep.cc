@@ -20,12 +20,12 @@
 #include "client/hybrid/workers/stop.h"
 #include "client/internal/walk/blocking_walk.h"
 #include "client/pages.h"
+#include "partition/model/row_id.h"
 
 namespace fastpath::hybrid {
 namespace {
 
 constexpr uint32_t kProbedPageItems = 500;
-constexpr size_t kFilteredAttributesLimit = 8;
 constexpr std::chrono::milliseconds kSharedSweepPatience{2000};
 
 Position JustBelow(Position position) {
@@ -33,10 +33,6 @@ Position JustBelow(Position position) {
   return position.commit == 0 ? position
                               : Position{position.generation, position.commit - 1, UINT64_MAX};
 }
-
-// A daemon may have died between a row's deletion and the end of its drafts. Only the fence tells
-// that these are a deleted row's, so a pass finds them before the floor makes it forgotten.
-enum class Pass { kLeftDrafts, kRows };
 
 // The deletions of one mapping.
 class Sweeping {
@@ -65,27 +61,16 @@ class Sweeping {
   const SweepTask& task() const { return task_; }
   bool adopts() const { return adopts_; }
   // At the floor, an item without a fence refuses the deletion, and the others lose their fences.
-  // Adopted items must take it, and drafts need the fence until they are gone. Then the floor stays
-  // below the deletions, and probes tell the mapping's items from others.
-  bool probes() const { return adopts_ || former_ || rules_.Seeds(); }
+  // Adopted items must take it. Then the floor stays below the deletions, and probes tell the
+  // mapping's items from others.
+  bool probes() const { return adopts_ || former_; }
 
-  bool seeds() const { return rules_.Seeds(); }
-
-  // Call it between the two passes.
   absl::Status Begin() {
-    absl::Status status = Await();
-    if (status.ok() && rules_.EndsDrafts()) status = SweepOwed(position_);
-    return status.ok() ? RaiseFloor(probes() ? JustBelow(position_) : position_) : status;
+    const absl::Status status = RaiseFloor(probes() ? JustBelow(position_) : position_);
+    return status.ok() && rules_.has_drafts() ? SweepOwed() : status;
   }
 
-  // The same for a sweep that deletes no rows.
-  absl::Status RaiseFloorAlone() {
-    const absl::Status status = rules_.EndsDrafts() ? SweepOwed({}) : absl::OkStatus();
-    return status.ok() ? RaiseFloor(JustBelow(position_)) : status;
-  }
-
-  absl::Status Take(Pass pass, const std::vector<client::Item>& page,
-                    const std::vector<client::Key>& all) {
+  absl::Status Take(const std::vector<client::Item>& page, const std::vector<client::Key>& all) {
     if (absl::Status current = CheckCurrent(); !current.ok()) return current;
     std::vector<client::Item> items;
     absl::StatusOr<std::vector<client::Key>> keys = std::vector<client::Key>();
@@ -94,10 +79,9 @@ class Sweeping {
       keys->push_back(all[i]);
       if (probes()) items.push_back(page[i]);
     }
-    if (pass == Pass::kLeftDrafts) return seeds() ? EndDraftsOf(*keys, {}) : absl::OkStatus();
     if (probes()) keys = OwnKeys(items, *keys);
     absl::Status status = keys.status();
-    for (size_t i = 0; status.ok() && i < keys->size(); ++i) status = Delete((*keys)[i], position_);
+    for (size_t i = 0; status.ok() && i < keys->size(); ++i) status = Delete((*keys)[i]);
     return status;
   }
 
@@ -131,20 +115,9 @@ class Sweeping {
     absl::StatusOr<std::vector<client::Key>> own = OwnKeys(items, keys);
     if (!own.ok()) return own.status();
     std::erase_if(*own, [&](const client::Key& key) { return !HasPrefixes(key, task_.prefixes); });
-    const absl::StatusOr<std::vector<FenceFacts>> fences = origin_.Fences(*own);
-    if (!fences.ok()) return fences.status();
     std::vector<client::Projection> deletions;
-    for (size_t i = 0; i < own->size(); ++i) {
-      const Position at = (*fences)[i].cut == 0 ? position_ : Position{};  // A cut must not move.
-      deletions.push_back({(*own)[i], rules_.name, at.Encode(), owned_});
-      deletions.back().gone = true;
-    }
+    for (const client::Key& key : *own) deletions.push_back(DeletionOf(key));
     return deletions;
-  }
-
-  absl::Status RunForDrafts() {
-    const absl::Status status = SweepOwed({});
-    return status.ok() ? WaitForAll(projector_, rules_.name, stop_) : status;
   }
 
  private:
@@ -161,32 +134,32 @@ class Sweeping {
     return raised.ok() ? absl::OkStatus() : ToStatus(raised.failure(), "forget deleted rows");
   }
 
-  absl::Status Delete(const client::Key& key, const Position& position) {
+  client::Projection DeletionOf(const client::Key& key) const {
+    client::Projection row = task_.binding->mapping.Deletion(key, position_);
+    if (row.drafts) row.drafts->copy = true;
+    return row;
+  }
+
+  absl::Status Delete(const client::Key& key) {
     const bool full = patience_ != nullptr && !projector_.WaitForRoom(rules_.name, {});
     absl::Status status = full ? Await() : WaitForRoom(projector_, rules_.name, stop_);
     if (!status.ok()) return status;
     ++counters_.removed;
-    client::Projection row{key, rules_.name, position.Encode(), owned_};
-    row.gone = true;
-    projector_.Submit({{.row = std::move(row), .cause = task_.cause}}, [](Projector::End) {});
+    projector_.Submit({{.row = DeletionOf(key)}}, [](Projector::End) {});
     return absl::OkStatus();
   }
 
-  // For deleted rows, and for rows that are older than `position`.
-  absl::Status EndDraftsOf(const std::vector<client::Key>& keys, const Position& position) {
-    const absl::StatusOr<std::vector<FenceFacts>> fences = origin_.Fences(keys);
-    absl::Status status = fences.status();
-    for (size_t i = 0; status.ok() && i < keys.size(); ++i) {
-      // A deleted row keeps its cut. A stale deletion still makes the seeder look at it.
-      const FenceFacts& fence = (*fences)[i];
-      if (!fence.exists || (fence.cut == 0 && position == Position{})) continue;
-      status = Delete(keys[i], fence.cut == 0 ? position : Position{});
-    }
-    return status;
+  // It has the key and the id of the row's item.
+  client::Item StandInFor(const client::OwedRow& row) const {
+    client::Item item;
+    item.Set(rules_.key.front().attribute, row.key.partition);
+    if (row.key.sort) item.Set(rules_.key.back().attribute, *row.key.sort);
+    if (!row.row.empty()) item.Set(model::kRowAttribute, client::Value::String(row.row));
+    return item;
   }
 
   // An owed row outlives its item's expiry, so the scan would miss it.
-  absl::Status SweepOwed(const Position& position) {
+  absl::Status SweepOwed() {
     client::OwedOptions options;
     options.Rows(api::ReadOwedRequest::ALL).Limit(kProbedPageItems).FollowSplits();
     client::BlockingWalk walk(client_);
@@ -194,9 +167,13 @@ class Sweeping {
       const client::Result<client::OwedPage> page =
           client_.ReadOwed(rules_.into, step->range.group, options.After(step->after)).Wait();
       if (!walk.Advance(*step, page)) continue;
+      std::vector<client::Item> items;
       std::vector<client::Key> keys;
-      for (const client::OwedRow& row : page->rows) keys.push_back(row.key);
-      if (absl::Status status = EndDraftsOf(keys, position); !status.ok()) return status;
+      for (const client::OwedRow& row : page->rows) {
+        items.push_back(StandInFor(row));
+        keys.push_back(row.key);
+      }
+      if (absl::Status status = Take(items, keys); !status.ok()) return status;
     }
     return walk.failure() ? ToStatus(*walk.failure(), "read owed rows") : absl::OkStatus();
   }
@@ -253,7 +230,7 @@ void StepEach(Sweeps& sweeps, Step step) {
   });
 }
 
-client::ScanOptions ScanFor(Pass pass, const Mapping& rules, const Sweeps& sweeps) {
+client::ScanOptions ScanFor(const Mapping& rules, const Sweeps& sweeps) {
   std::vector<client::Path> paths;
   for (const KeyRule& rule : rules.key) {
     paths.push_back(client::Path{client::Path::Step(rule.attribute)});
@@ -264,13 +241,6 @@ client::ScanOptions ScanFor(Pass pass, const Mapping& rules, const Sweeps& sweep
   for (size_t i = 0; alone && i < std::min(prefixes.size(), paths.size()); ++i) {
     if (prefixes[i].empty() || rules.key[i].form == Form::kNumber) continue;
     own = own && client::Attr(paths[i]).BeginsWith(prefixes[i]);
-  }
-  if (alone && pass == Pass::kLeftDrafts) {
-    const std::vector<std::string>& owned = sweeps.front().task().binding->mapping.owned();
-    for (size_t i = 0; i < std::min(owned.size(), kFilteredAttributesLimit); ++i) {
-      if (std::ranges::count(rules.write_behind, owned[i], &AttributeRule::attribute) == 0)
-        own = own && client::AttrNotExists(client::Path{client::Path::Step(owned[i])});
-    }
   }
   client::ScanOptions options;
   options.Filter(own);
@@ -294,10 +264,9 @@ absl::StatusOr<std::vector<client::Key>> ScannedKeys(const Mapping& rules,
   return keys;
 }
 
-absl::Status SweepItems(Pass pass, client::Client& client, Sweeps& sweeps,
-                        const std::stop_token& stop) {
+absl::Status SweepItems(client::Client& client, Sweeps& sweeps, const std::stop_token& stop) {
   const Mapping& rules = sweeps.front().task().binding->mapping.mapping();
-  client::Pages pages(client, rules.into, ScanFor(pass, rules, sweeps));
+  client::Pages pages(client, rules.into, ScanFor(rules, sweeps));
   while (!pages.done() && !sweeps.empty()) {
     if (stop.stop_requested()) return StoppedError();
     const client::Result<client::Page> page = pages.Next().Wait();
@@ -308,7 +277,7 @@ absl::Status SweepItems(Pass pass, client::Client& client, Sweeps& sweeps,
     // before the next, and so does each mapping that may take a whole page.
     const bool shared = sweeps.size() > 1;
     StepEach(sweeps, [&](Sweeping& sweep) {
-      const absl::Status status = sweep.Take(pass, page->items, *keys);
+      const absl::Status status = sweep.Take(page->items, *keys);
       const bool takes_all = std::ranges::all_of(sweep.task().prefixes, &std::string::empty);
       return status.ok() && shared && takes_all ? sweep.Await() : status;
     });
@@ -381,13 +350,9 @@ void SweepTogether(Records& records, Projector& projector, const std::vector<Swe
       task.done(adoption.status());
     }
   }
-  if (std::ranges::any_of(sweeps, &Sweeping::seeds)) {
-    absl::Status found = SweepItems(Pass::kLeftDrafts, records.client(), sweeps, stop);
-    StepEach(sweeps, [&](const Sweeping&) { return found; });
-  }
   StepEach(sweeps, &Sweeping::Begin);
   if (sweeps.empty()) return;
-  const absl::Status scanned = SweepItems(Pass::kRows, records.client(), sweeps, stop);
+  const absl::Status scanned = SweepItems(records.client(), sweeps, stop);
   for (Sweeping& sweep : sweeps) sweep.task().done(scanned.ok() ? sweep.End() : scanned);
 }
 
@@ -415,33 +380,13 @@ absl::StatusOr<SweepOfItems> PrepareSweepOfItems(Records& records, Projector& pr
   });
 }
 
-// The floor also stops a deposed daemon. But it forgets deletions, and drafts may need those.
+// The floor also stops a deposed daemon.
 absl::Status ShutOutOlderRows(client::Client& client, Projector& projector, const Mapping& mapping,
                               const Position& position) {
   projector.RefuseSnapshotsBefore(mapping.name, position);
-  if (mapping.Seeds()) {
-    const bool ended = projector.WaitForAll(mapping.name, projector.Mark(), kSharedSweepPatience);
-    return ended ? absl::OkStatus() : absl::UnavailableError("its writes are late");
-  }
   const auto raised =
       client.RaiseFloor(mapping.into, mapping.name, JustBelow(position).Encode()).Wait();
   return raised.ok() ? absl::OkStatus() : ToStatus(raised.failure(), "refuse older rows");
-}
-
-absl::Status RaiseSeededFloor(Records& records, Projector& projector, SweepTask task,
-                              Counters& counters, const std::stop_token& stop) {
-  absl::Status status;
-  task.done = [&](const absl::Status& failure) { status = failure; };
-  Sweeps sweeps;
-  sweeps.emplace_back(records, projector, task, Adoption(), counters, stop, nullptr);
-  status.Update(SweepItems(Pass::kLeftDrafts, records.client(), sweeps, stop));
-  return status.ok() ? sweeps.front().RaiseFloorAlone() : status;
-}
-
-absl::Status EndLeftDrafts(Records& records, Projector& projector, const BindingPtr& binding,
-                           Counters& counters, const std::stop_token& stop) {
-  const SweepTask task{binding};
-  return Sweeping(records, projector, task, {}, counters, stop, nullptr).RunForDrafts();
 }
 
 absl::Status DropNotes(Projector& projector, const std::string& mapping, const Position& before,

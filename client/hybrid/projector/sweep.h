@@ -31,7 +31,6 @@ struct SweepTask {
   std::vector<std::string> prefixes;  // As MappingRecord's.
   // Gets the result, once. ResourceExhausted: the mapping has held up the other tasks.
   std::function<void(const absl::Status&)> done;
-  SeedCause cause = {};  // The cause of its deletions.
 };
 // Sweeps for one or more mappings of a table, with one scan.
 void SweepTogether(Records& records, Projector& projector, const std::vector<SweepTask>& tasks,
@@ -44,18 +43,9 @@ using SweepOfItems = std::function<absl::StatusOr<std::vector<client::Projection
 absl::StatusOr<SweepOfItems> PrepareSweepOfItems(Records& records, Projector& projector,
                                                  const SweepTask& task, Counters& counters);
 // Afterwards no row from before `position` creates an item, as a former copy's still could.
-// Requires that the stream is past it. For a seeded mapping this covers only this daemon's rows.
+// Requires that the stream is past it.
 absl::Status ShutOutOlderRows(client::Client& client, Projector& projector, const Mapping& mapping,
                               const Position& position);
-// Extends that to a deposed daemon's rows from before the task's position. Like a sweep, it first
-// scans the table for drafts that need the fences of earlier deletions.
-absl::Status RaiseSeededFloor(Records& records, Projector& projector, SweepTask task,
-                              Counters& counters, const std::stop_token& stop);
-
-// Ends the drafts that earlier deletions have left owed, if their fences still exist.
-absl::Status EndLeftDrafts(Records& records, Projector& projector, const BindingPtr& binding,
-                           Counters& counters, const std::stop_token& stop);
-
 // Removes the notes of the mapping's rows that were set aside before `before`: those rows are gone,
 // or a copy would have taken or noted them again. Requires Projector::Open.
 absl::Status DropNotes(Projector& projector, const std::string& mapping, const Position& before,

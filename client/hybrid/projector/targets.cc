@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/hybrid/postgres/hazards.h"
 #include "client/hybrid/state/pair_cluster.h"
 #include "client/hybrid/state/records.h"
 #include "partition/model/changes.h"
@@ -52,7 +53,8 @@ absl::Status NeedsUpgrade() {
 
 absl::Status MakeOrFit(client::Client& client, const Binding& mapping,
                        std::chrono::milliseconds limit) {
-  const api::Table wanted = mapping.mapping.Definition();
+  api::Table wanted = mapping.mapping.Definition();
+  wanted.set_needs_project_right(true);  // Otherwise any writer could change protected attributes.
   const auto made = client.CreateTable(wanted, limit).Wait();
   if (made.ok()) return absl::OkStatus();
   if (made.code() == api::UNIMPLEMENTED && !wanted.fresh_pair().empty()) return NeedsUpgrade();
@@ -77,6 +79,19 @@ bool HasDraftsOf(const api::Table& table, const Mapping& mapping) {
          (drafts.empty() || there.limit_bytes() == limit);
 }
 
+bool AnyAdopts(const std::vector<BindingPtr>& mappings) {
+  return std::ranges::any_of(
+      mappings, [](const BindingPtr& each) { return each->mapping.draft_copy().adopts; });
+}
+
+bool HasRowIdsOf(const api::Table& table, const std::vector<BindingPtr>& mappings) {
+  const Mapping& first = mappings.front()->mapping.mapping();
+  const api::WriteBehind& there = table.write_behind();
+  return HasDraftsOf(table, first) &&
+         (first.drafts_of_table.empty() ||
+          (there.row_ids() && there.adopting() == AnyAdopts(mappings)));
+}
+
 absl::Status Protect(client::Client& client, const std::string& table,
                      const std::vector<std::string>& attributes, const MayChange& may,
                      std::chrono::milliseconds limit) {
@@ -92,7 +107,7 @@ bool IsLedByFastpath(const api::Table& table) {
 
 // The store refuses an attribute that is both protected and written behind, even for a moment.
 absl::Status SetDrafts(client::Client& client, const api::Table& table, const Mapping& mapping,
-                       const MayChange& may, std::chrono::milliseconds limit) {
+                       bool adopting, const MayChange& may, std::chrono::milliseconds limit) {
   const std::vector<std::string>& drafts = mapping.drafts_of_table;
   std::vector<std::string> protect(table.protected_attributes().begin(),
                                    table.protected_attributes().end());
@@ -108,6 +123,8 @@ absl::Status SetDrafts(client::Client& client, const api::Table& table, const Ma
   api::WriteBehind& settings = *change.mutable_write_behind();
   settings.mutable_attributes()->Assign(drafts.begin(), drafts.end());
   settings.set_limit_bytes(mapping.owed_limit_bytes);
+  settings.set_row_ids(!drafts.empty());
+  settings.set_adopting(adopting);
   return ChangeTable(client, std::move(change), may, limit);
 }
 
@@ -194,7 +211,7 @@ bool IsTargetReady(const std::vector<BindingPtr>& mappings, const Names& kept,
   const auto& there = table.protected_attributes();
   return fits && table.ttl_grace_s() == 0 && !IsLedByFastpath(table) &&
          (table.state() == api::ACTIVE || table.only_indexes_change()) &&
-         table.fence_space() != 0 && HasDraftsOf(table, mappings.front()->mapping.mapping()) &&
+         table.fence_space() != 0 && HasRowIdsOf(table, mappings) &&
          std::equal(there.begin(), there.end(), protect.begin(), protect.end());
 }
 
@@ -227,10 +244,10 @@ absl::Status PrepareTarget(client::Client& client, const std::vector<BindingPtr>
     if (absl::Status status = SetFreshPair(client, *ready, first, may, limit); !status.ok())
       return status;
   }
-  if (!HasDraftsOf(*ready, first)) {
-    if (absl::Status status = CheckOwnDrafts(client, *ready, {first}); !status.ok()) return status;
-    if (absl::Status status = SetDrafts(client, *ready, first, may, limit); !status.ok())
-      return status;
+  if (!HasRowIdsOf(*ready, mappings)) {
+    absl::Status status = CheckShareable(client, *ready, first);
+    if (status.ok()) status = SetDrafts(client, *ready, first, AnyAdopts(mappings), may, limit);
+    if (!status.ok()) return status;
   }
   return Protect(client, table, {protect.begin(), protect.end()}, may, limit);
 }
@@ -280,7 +297,21 @@ absl::Status ResumeWriteBehind(client::Client& client, const api::Table& table,
   const MayChange may = [&](const api::Table& now) {
     return is_off(now) ? current(now) : absl::FailedPreconditionError("the table has changed");
   };
-  return SetDrafts(client, table, mapping, may, limit);
+  return SetDrafts(client, table, mapping, /*adopting=*/false, may, limit);
+}
+
+// The nodes compare their versions before they compare the revision, which no table has.
+absl::Status CheckNodesTakeRowIds(client::Client& client, const Mapping& mapping) {
+  api::UpdateTableRequest change;
+  change.set_name(mapping.into);
+  change.set_if_revision(UINT64_MAX);
+  change.mutable_write_behind()->add_attributes(mapping.write_behind.front().attribute);
+  change.mutable_write_behind()->set_row_ids(true);
+  const client::Result<api::Table> tried = client.UpdateTable(change).Wait();
+  if (tried.code() != api::UNIMPLEMENTED) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(
+      "the drafts of mapping ", mapping.name,
+      " need newer nodes of Fastpath. Upgrade all of them first (", tried.message(), ")"));
 }
 
 absl::Status CheckNotRestoring(const api::Table& table) {

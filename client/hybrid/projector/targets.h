@@ -49,6 +49,9 @@ absl::Status CheckShareable(client::Client& client, const api::Table& table,
 // It looks at those of the mappings that name the table.
 absl::Status CheckOwnDrafts(client::Client& client, const api::Table& table,
                             const std::vector<Mapping>& mappings);
+// Changes nothing. FailedPrecondition: some node does not know row ids.
+absl::Status CheckNodesTakeRowIds(client::Client& client, const Mapping& mapping);
+
 absl::Status CheckKey(const Binding& mapping, const api::Table& table);  // FailedPrecondition.
 absl::Status CheckNotRestoring(const api::Table& table);                 // FailedPrecondition.
 

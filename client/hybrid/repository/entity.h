@@ -20,8 +20,10 @@ struct Entity {
   uint64_t item_version = 0;  // It has all writes to Fastpath up to this version.
   // Fastpath did not answer, so attributes that other programs added to the item are missing.
   bool only_row = false;
-  // Names the values of its drafts, for Autosave and Publish. Empty: the mapping has no drafts.
+  // Names its row and its drafts' values, for Autosave and Publish. Empty: the mapping has no
+  // drafts.
   std::string draft_tag = {};
+  std::string row_id = {};  // The row that its drafts belong to.
 
   // Empty or 0 if the attribute is missing or has another type.
   std::string Text(std::string_view attribute) const;

@@ -27,6 +27,8 @@ ErrorClass ClassOfCode(api::Code code) {
     case api::CONDITION_FAILED:
     case api::TOO_OLD:
       return ErrorClass::kConflict;
+    case api::NO_ROW:
+      return ErrorClass::kNotFound;
     case api::READ_ONLY:
       return ErrorClass::kReadOnly;
     case api::OVERLOADED:

@@ -63,12 +63,15 @@ struct ReadOptions {
   std::chrono::milliseconds deadline{0};
 };
 
+// As a draft's tag: Publish takes the newest draft, which may be another editor's.
+inline constexpr char kNewestDraft[] = "newest";
+
 struct PublishOptions {
   // Attributes that get the value of a draft attribute: {{"body", "draft"}}.
   std::map<std::string, std::string> copy = {};
   std::vector<Statement> also = {};  // More SQL for the same transaction, such as an audit row.
   std::chrono::milliseconds deadline{0};
-  // The draft that the editor saw. Another one fails with kConflict. Absent: the newest one.
+  // The draft that the editor saw. Another one fails with kConflict. With drafts, it is required.
   std::optional<std::string> draft_tag = std::nullopt;
 };
 
@@ -131,7 +134,7 @@ class Repository {
   // overwritten, also those of another editor.
   Expected<Saved> Save(const client::Key& key, const client::Item& changes, uint64_t seen,
                        client::CallOptions options = {});
-  // Writes the newest draft and `changes` to the row, in one transaction.
+  // Writes the named draft and `changes` to the row, in one transaction.
   Expected<Saved> Publish(const client::Key& key, const client::Item& changes, uint64_t seen,
                           const PublishOptions& options = {});
   // Deletes the row and its draft. Its snapshots are listed until the key gets a new row.

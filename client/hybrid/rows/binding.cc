@@ -66,8 +66,10 @@ bool Reads(const Mapping& mapping, const std::string& column) {
     if (Lists(rule.columns.columns(), column)) return true;
   }
   if (mapping.ttl && mapping.ttl->column == column) return true;
-  if (!mapping.attributes)
-    return !Lists(mapping.leave, column) && !mapping.WritesColumnBehind(column);
+  if (!mapping.attributes) {
+    return !Lists(mapping.leave, column) && !mapping.WritesColumnBehind(column) &&
+           !mapping.IsIdColumn(column);
+  }
   return std::any_of(mapping.attributes->begin(), mapping.attributes->end(),
                      [&](const AttributeRule& rule) { return rule.HasColumn(column); });
 }
@@ -103,7 +105,7 @@ std::string Shape(const Mapping& mapping, const Relation& relation) {
   if (!mapping.exists.empty()) Add(text, "exists " + mapping.exists);
   // The default leaves the hash as it is. A fingerprint has the columns that stay out by it.
   if (mapping.leave_secrets.value_or(false)) Add(text, "no secrets");
-  if (mapping.Seeds()) {
+  if (mapping.has_drafts()) {
     Add(text, "seeds");
     for (const AttributeRule& rule : mapping.write_behind) AddRule(text, rule);
   }

@@ -22,6 +22,8 @@ struct Binding {
   // New columns that the mapping leaves out for now, as places in the relation.
   std::vector<size_t> withheld = {};
   bool table_has_ttl = false;  // Another mapping or a person may have set it.
+  int64_t doubted_us = 0;      // As DraftRecord's.
+  bool partitioned = false;
 
   const std::string& name() const { return mapping.mapping().name; }
   // Whether the changed row has a value in such a column.

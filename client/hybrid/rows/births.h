@@ -4,8 +4,8 @@
 //   in INTO.snapshots   {entity: "born:" and the encoded key, number: 0, born_us: N, doubted_us: N}
 //   PAIR/unborn/NAME    {mapping: S}; it exists while the daemon has no right to that table
 //
-// `born_us` is the time of the INSERT's commit. At `doubted_us` a blind repair has found that the
-// key may have another row. Neither ever falls.
+// `born_us` is the time of the INSERT's commit. After a gap in the stream that ended at
+// `doubted_us`, a copy has found a row with another id. Neither ever falls.
 //
 // Thread-safe: no state.
 #pragma once

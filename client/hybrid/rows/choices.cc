@@ -29,23 +29,16 @@ struct SafeSetting {
   const char* name;
   bool Mapping::*value;
   bool Defaulted::*defaulted;
-  bool of_drafts;
   const char* advice;  // What `false` risks, and the way to `true`.
 };
 
-constexpr std::array<SafeSetting, 4> kSafeSettings = {{
-    {"protect", &Mapping::protect, &Defaulted::protect, false,
+constexpr std::array<SafeSetting, 2> kSafeSettings = {{
+    {"protect", &Mapping::protect, &Defaulted::protect,
      "A program's write of a mapped attribute vanishes at the row's next change. Before true, stop "
      "such writes. Afterwards run `fastpath-pair verify --repair`."},
-    {"fresh", &Mapping::fresh, &Defaulted::fresh, false,
+    {"fresh", &Mapping::fresh, &Defaulted::fresh,
      "Consistent reads can miss a commit. Before true, let readers handle NotFreshException. It "
      "needs protect = true."},
-    {"seed_drafts", &Mapping::seed_drafts, &Defaulted::seed_drafts, true,
-     "An ADD to an absent draft starts from 0, and overwrites its column. Before true, save by "
-     "updates, since a put without a draft then empties its column."},
-    {"delete_ends_drafts", &Mapping::delete_ends_drafts, &Defaulted::delete_ends_drafts, true,
-     "A deleted row's draft overwrites the next row of its key. Before true, discard the drafts "
-     "of deleted rows that `fastpath-pair owed` lists. It needs seed_drafts = true."},
 }};
 
 // What Fastpath has of one mapping.
@@ -89,14 +82,6 @@ class SourceColumns {
   absl::Status status_;
 };
 
-bool HasRunningDrafts(const Mapping& mapping, const api::Table& table) {
-  const auto& drafts = table.write_behind().attributes();
-  if (drafts.empty()) return table.has_write_behind();  // `drop` has ended them.
-  return std::ranges::any_of(mapping.write_behind, [&](const AttributeRule& rule) {
-    return std::ranges::count(drafts, rule.attribute) > 0;
-  });
-}
-
 // If the record does not list them, the table and the other facts tell them.
 Names SettingsThatWereOff(const Mapping& mapping, const MappingRecord& record,
                           const api::Table* known) {
@@ -110,11 +95,6 @@ Names SettingsThatWereOff(const Mapping& mapping, const MappingRecord& record,
   if (!fresh &&
       (guarded.empty() || !NamesWithout(record.led, {guarded.begin(), guarded.end()}).empty()))
     off.emplace_back("protect");
-  if (table.space() == record.space && !HasRunningDrafts(mapping, table)) return off;
-  const bool seeded = !record.seeded.empty() || facts.contains("key") ||
-                      (facts.contains("rules") && facts.at("rules") == Shape(mapping, Relation()));
-  if (!seeded) off.emplace_back("seed_drafts");
-  if (!facts.contains("key")) off.emplace_back("delete_ends_drafts");
   return off;
 }
 
@@ -210,7 +190,6 @@ class Chooser {
     Names lines;
     for (const SafeSetting& setting : kSafeSettings) {
       if (!(mapping.defaulted.*setting.defaulted) || !Has(off, setting.name)) continue;
-      if (setting.of_drafts && mapping.write_behind.empty()) continue;
       named.emplace_back(setting.name);
       lines.push_back(absl::StrCat(setting.name, " = false  # ", setting.advice));
     }
@@ -427,8 +406,7 @@ absl::Status CheckChosen(client::Client& client, const PairConfig& config) {
 std::vector<std::string> SettingsOff(const Mapping& mapping) {
   Names off;
   for (const SafeSetting& setting : kSafeSettings) {
-    if (!(mapping.*setting.value) && !(setting.of_drafts && mapping.write_behind.empty()))
-      off.emplace_back(setting.name);
+    if (!(mapping.*setting.value)) off.emplace_back(setting.name);
   }
   if (!mapping.leave_secrets.value_or(true)) off.emplace_back("leave_secrets");
   return off;

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "client/hybrid/rows/row_ids.h"
+
 namespace fastpath::hybrid {
 namespace {
 
@@ -10,6 +12,10 @@ using client::Value;
 using Kind = Difference::Kind;
 
 constexpr int64_t kClockErrorS = 60;  // Between this machine and Fastpath.
+
+bool HasRowId(const Mapping& mapping, const Item& item) {
+  return mapping.has_drafts() && item.Find(model::kRowAttribute) != nullptr;
+}
 
 bool MayHaveExpired(const Mapping& mapping, const client::Projection& row, int64_t now_s) {
   const Value* const expiry = mapping.ttl ? row.values.Find(mapping.ttl->attribute) : nullptr;
@@ -89,15 +95,15 @@ std::vector<Difference> Compare(const Mapping& mapping, const std::vector<std::s
 }
 
 bool HasPartOfRow(const Mapping& mapping, const std::vector<std::string>& owned, const Item& item) {
-  return (mapping.exists.empty() && item.size() == mapping.key.size()) ||
+  return (mapping.exists.empty() && item.size() == mapping.key.size()) || HasRowId(mapping, item) ||
          std::any_of(owned.begin(), owned.end(),
                      [&](const std::string& name) { return item.Find(name) != nullptr; });
 }
 
 bool ClaimsRow(const Mapping& mapping, const std::vector<std::string>& owned, const Item& item) {
-  return std::ranges::any_of(owned, [&](const std::string& name) {
-    return (mapping.protect || name == mapping.exists) && item.Find(name) != nullptr;
-  });
+  return HasRowId(mapping, item) || std::ranges::any_of(owned, [&](const std::string& name) {
+           return (mapping.protect || name == mapping.exists) && item.Find(name) != nullptr;
+         });
 }
 
 bool IsAdoptable(const Mapping& mapping, const std::vector<std::string>& owned, const Item& item) {
@@ -105,10 +111,14 @@ bool IsAdoptable(const Mapping& mapping, const std::vector<std::string>& owned, 
                                 : ClaimsRow(mapping, owned, item);
 }
 
-bool HasSeededDraft(const Mapping& mapping, const Item& item) {
-  return mapping.Seeds() && std::ranges::any_of(mapping.write_behind, [&](const auto& rule) {
-           return item.Find(rule.attribute) != nullptr;
-         });
+std::optional<Difference> CompareRowId(const Mapping& mapping, const client::Projection& row,
+                                       const Item& item) {
+  if (!row.drafts || !HasPartOfRow(mapping, row.owned, item)) return std::nullopt;
+  const Value wanted = Value::String(row.drafts->row);
+  const Value* const found = item.Find(model::kRowAttribute);
+  const std::optional<Kind> kind = CompareValues(&wanted, found);
+  if (!kind) return std::nullopt;
+  return Difference{*kind, model::kRowAttribute, wanted, Copy(found)};
 }
 
 }  // namespace fastpath::hybrid

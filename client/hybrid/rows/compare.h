@@ -54,7 +54,8 @@ bool ClaimsRow(const Mapping& mapping, const std::vector<std::string>& owned,
 // Whether an adoption takes the item for a row's, if its key fits (state/adoptions.h).
 bool IsAdoptable(const Mapping& mapping, const std::vector<std::string>& owned,
                  const client::Item& item);
-// Whether the item has a draft that would go with its row.
-bool HasSeededDraft(const Mapping& mapping, const client::Item& item);
+// For a mapping with drafts that PostgreSQL leads. Nothing: the item has the row's id, or no row.
+std::optional<Difference> CompareRowId(const Mapping& mapping, const client::Projection& row,
+                                       const client::Item& item);
 
 }  // namespace fastpath::hybrid

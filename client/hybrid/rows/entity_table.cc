@@ -6,19 +6,10 @@
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/join/source.h"
 #include "client/hybrid/join/whole_rows.h"
-#include "client/hybrid/mapping/suggest.h"
 #include "client/hybrid/state/left_columns.h"
 #include "client/hybrid/state/renamed_secrets.h"
 
 namespace fastpath::hybrid {
-
-bool EntityTable::Field::Gives(const client::Value& saved, const client::Value* read) const {
-  const absl::StatusOr<Datum> datum = reader.ToDatum(saved);
-  if (!datum.ok()) return false;
-  if (datum->kind != Datum::Kind::kText) return read == nullptr;
-  const absl::StatusOr<client::Value> value = reader.Read(datum->text);
-  return value.ok() && read != nullptr && *value == *read;
-}
 
 absl::StatusOr<EntityTable> EntityTable::Read(Postgres& postgres, const Mapping& mapping) {
   const absl::StatusOr<MappingSource> source = ReadSource(postgres, mapping);
@@ -34,9 +25,8 @@ absl::StatusOr<EntityTable> EntityTable::Read(Postgres& postgres, const Mapping&
   for (const BoundMapping::BoundAttribute& attribute : bound->attributes()) {
     table.fields_.push_back({attribute.name, attribute.source.column, attribute.source.reader});
   }
-  for (const AttributeRule& rule : mapping.write_behind) {
-    if (absl::Status bad = table.AddDraft(rule, *types); !bad.ok()) return bad;
-  }
+  for (const BoundMapping::BoundAttribute& draft : bound->drafts())
+    table.fields_.push_back({draft.name, draft.source.column, draft.source.reader, true});
   return table;
 }
 
@@ -47,31 +37,6 @@ absl::StatusOr<EntityTable> EntityTable::Read(Postgres& postgres, client::Client
   const absl::StatusOr<Mapping> excused = WithDroppedColumns(postgres, client, mapping);
   if (!excused.ok()) return excused.status();
   return Read(postgres, *excused);
-}
-
-absl::Status EntityTable::AddDraft(const AttributeRule& rule, const TypeTable& types) {
-  const std::string place = absl::StrCat(rule.place, ": mapping \"", mapping().name, "\": ");
-  const absl::StatusOr<std::string> name = PresentName(rule, relation());
-  if (!name.ok()) return name.status();
-  std::vector<std::string> names;
-  for (const Column& column : relation().columns) names.push_back(column.name);
-  const auto index =
-      static_cast<size_t>(std::find(names.begin(), names.end(), *name) - names.begin());
-  if (index == names.size()) {
-    return absl::FailedPreconditionError(
-        absl::StrCat(place, relation().schema, ".", relation().name, " has no writable column \"",
-                     rule.column, "\"", Suggest(rule.column, names)));
-  }
-  const Column& column = relation().columns[index];
-  absl::StatusOr<ValueReader> reader =
-      ValueReader::Of(types, column.type, column.modifier, rule.form);
-  if (!reader.ok()) {
-    return absl::FailedPreconditionError(absl::StrCat(place, "column \"", column.name,
-                                                      "\": ", reader.status().message(),
-                                                      "; as = \"string\" takes its text"));
-  }
-  fields_.push_back({rule.attribute, index, *std::move(reader), true, rule.ColumnNames()});
-  return absl::OkStatus();
 }
 
 const EntityTable::Field* EntityTable::Find(std::string_view attribute) const {
@@ -86,20 +51,6 @@ absl::StatusOr<Datum> EntityTable::ToDatum(const Field& field, const client::Val
   return absl::InvalidArgumentError(
       absl::StrCat("attribute \"", field.attribute, "\" for column \"",
                    relation().columns[field.column].name, "\": ", datum.status().message()));
-}
-
-absl::StatusOr<client::Item> EntityTable::DraftsOf(const Row& row) const {
-  client::Item drafts;
-  for (const Field& field : fields_) {
-    if (!field.draft || row[field.column].kind != Datum::Kind::kText) continue;
-    absl::StatusOr<client::Value> value = field.reader.Read(row[field.column].text);
-    if (!value.ok()) {
-      return absl::InvalidArgumentError(absl::StrCat(
-          "column \"", relation().columns[field.column].name, "\": ", value.status().message()));
-    }
-    drafts.Set(field.attribute, *std::move(value));
-  }
-  return drafts;
 }
 
 absl::StatusOr<std::vector<std::string>> EntityTable::KeyTexts(const client::Key& key) const {

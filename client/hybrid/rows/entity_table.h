@@ -29,10 +29,6 @@ class EntityTable {
     size_t column = 0;  // Index in the relation's columns.
     ValueReader reader;
     bool draft = false;
-    std::vector<std::string> names = {};  // A draft's column has these before and after a renaming.
-
-    // Whether writing `saved` behind gives a column that reads as `read`. Null: the column is NULL.
-    bool Gives(const client::Value& saved, const client::Value* read) const;
   };
 
   // FailedPrecondition: the mapping does not fit the table.
@@ -50,8 +46,6 @@ class EntityTable {
   const Field* Find(std::string_view attribute) const;  // Null: it has no column.
   // InvalidArgument names the attribute and the column.
   absl::StatusOr<Datum> ToDatum(const Field& field, const client::Value& value) const;
-  // The drafts as a row has them. Requires all columns of the relation.
-  absl::StatusOr<client::Item> DraftsOf(const Row& row) const;
 
   // Indexes in the relation's columns, and an item's text for each of them.
   const std::vector<size_t>& key_columns() const { return keys_.columns(); }
@@ -60,7 +54,6 @@ class EntityTable {
 
  private:
   explicit EntityTable(const BindingPtr& binding) : binding_(binding), keys_(binding) {}
-  absl::Status AddDraft(const AttributeRule& rule, const TypeTable& types);
 
   BindingPtr binding_;
   KeyReader keys_;

@@ -78,10 +78,4 @@ bool MemoryClaim::AddOrOverdraw(size_t item, size_t bytes) {
   return overdrawn_for_ == item;
 }
 
-void BatchRamp::Note(size_t items, size_t bytes) {
-  if (items == 0) return;
-  const size_t fitting = kBatchMemoryBytes / (1 + bytes / items);
-  size_ = std::clamp<size_t>(fitting, 1, std::max(size_, 4 * items));
-}
-
 }  // namespace fastpath::hybrid

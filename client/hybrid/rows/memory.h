@@ -41,15 +41,4 @@ class MemoryClaim {
   std::optional<size_t> overdrawn_for_;
 };
 
-// Sizes the batches of a reader that learns its items' memory only by reading them, so that its
-// claim seldom refuses one. It begins with a few, and follows the last batch.
-class BatchRamp {
- public:
-  size_t size() const { return size_; }
-  void Note(size_t items, size_t bytes);
-
- private:
-  size_t size_ = 8;
-};
-
 }  // namespace fastpath::hybrid

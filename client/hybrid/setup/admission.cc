@@ -233,7 +233,9 @@ bool Admission::Adopt(Place& place) {
   }
   place.matched = true;
   const std::string address = DigestOfAddress(config_);
-  return std::exchange(pair_.address, address) != address || !same_mappings || !same_database;
+  const bool gets_ids = HasDrafts(config_.mappings) && !std::exchange(pair_.row_ids, true);
+  return std::exchange(pair_.address, address) != address || !same_mappings || !same_database ||
+         gets_ids;
 }
 
 absl::Status Admission::Save(Place place) {

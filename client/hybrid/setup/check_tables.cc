@@ -45,8 +45,7 @@ void NoteOtherEntities(const BoundMapping& bound, Names& notes) {
   if (mapping.protect && !bound.owned().empty())
     effects.push_back("programs cannot write " + absl::StrJoin(bound.owned(), ", "));
   if (!drafts.empty())
-    effects.push_back("their values of " + absl::StrJoin(drafts, ", ") +
-                      " are set aside as drafts");
+    effects.push_back("their values of " + absl::StrJoin(drafts, ", ") + " are refused as drafts");
   if (!mapping.ttl_attribute().empty())
     effects.push_back("they expire by " + mapping.ttl_attribute());
   if (mapping.fresh) effects.emplace_back("their consistent reads need the daemon");

@@ -59,7 +59,7 @@ Claims ClaimsOf(const Binding& binding, const api::Table& table, const MappingRe
       claims.new_table ? HasSameRules(binding, record) : table.has_write_behind() && drafts.empty();
   for (const AttributeRule& draft : mapping.write_behind) {
     if (std::ranges::count(drafts, draft.attribute) > 0) continue;
-    if (claims.new_keys && mapping.Seeds()) claims.seeds.push_back(draft.attribute);
+    if (claims.new_keys) claims.seeds.push_back(draft.attribute);
     if (!resumes) claims.drafts.push_back(draft.attribute);
   }
   const auto& guarded = table.protected_attributes();

@@ -45,7 +45,7 @@ Hazard RefusalOfClaims(const Contest& contest) {
   if (meets(contest.open.protects)) effects.emplace_back("programs could no longer write them");
   if (meets(contest.open.expires)) effects.emplace_back("their items would expire");
   if (meets(contest.open.drafts))
-    effects.emplace_back("their changes would be set aside as drafts, which take room");
+    effects.emplace_back("their changes would be refused as drafts without a row");
   const bool owed = std::ranges::any_of(contest.open.undrafts, [&](const std::string& name) {
     return contest.written.attributes.contains(name);
   });

@@ -336,7 +336,7 @@ class ForeignSearch {
     return rows.ok() || again ? rows : FoundRows();
   }
 
-  // A seed replaces a draft only when its row is inserted. `shared_table` promises that the other
+  // A column replaces a draft only when its row is inserted. `shared_table` promises that the other
   // writers' keys never get a row. And rows show which of the guessed attributes are new.
   absl::Status AskRows(Contest& contest, std::vector<Contested>& contested) {
     const auto weighs = [&](const Contested& each) { return contest.guesses && each.own; };

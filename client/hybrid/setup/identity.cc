@@ -33,13 +33,15 @@ std::string DefiningText(const Mapping& mapping) {
         mapping.query ? mapping.query->text : "", Shape(mapping, Relation())}) {
     absl::StrAppend(&text, part.size(), ":", part);
   }
-  for (const bool flag : {mapping.protect, mapping.fresh, mapping.atomic, mapping.EndsDrafts(),
+  for (const bool flag : {mapping.protect, mapping.fresh, mapping.atomic, mapping.has_drafts(),
                           mapping.await_restore})
     text += flag ? '1' : '0';
   for (const AttributeRule& draft : mapping.write_behind) {
     absl::StrAppend(&text, "\n", draft.attribute, "\n", draft.column, "\n",
                     static_cast<int>(draft.form), draft.was.empty() ? "" : " was " + draft.was);
   }
+  if (mapping.row_id != kRowIdColumn || mapping.draft_version != kDraftVersionColumn)
+    absl::StrAppend(&text, "\n", mapping.row_id, "\n", mapping.draft_version);
   return absl::StrCat(text, " ", mapping.write_every.count(), " ", mapping.owed_limit_bytes);
 }
 

@@ -65,19 +65,17 @@ struct Loader::Source {
   Loaded loaded;
 };
 
-Loader::Loader(const PairConfig& config, client::Client client, const MakeSeeds& make_seeds)
+Loader::Loader(const PairConfig& config, client::Client client)
     : postgres_{.url = config.postgres.url, .password_file = config.postgres.password_file},
       client_(std::move(client)),
       records_(*client_, config.postgres.slot),
       rereader_(postgres_),
-      seeds_(make_seeds(*client_)),
-      projector_(*client_, records_, rereader_, counters_, seeds_.get()) {}
+      projector_(*client_, records_, rereader_, counters_) {}
 
 // The client's thread calls the projector, so the client has to end before the projector.
 Loader::~Loader() {
   projector_.Close();
   rereader_.Stop();
-  seeds_->Stop();
   client_.reset();
 }
 
@@ -176,6 +174,7 @@ absl::Status Loader::BindIn(Postgres& postgres, const Mapping& mapping, const st
   if (!excused.ok()) return excused.status();
   absl::StatusOr<BoundMapping> bound = Bind(*excused, table.relation, *types);
   if (!bound.ok()) return bound.status();
+  bound->SetDraftCopy({.copy = true});
   source.binding = std::make_shared<Binding>(Binding{*std::move(bound), table.relation});
   if (absl::Status status = ReadInOrder(postgres); !status.ok()) return status;
   source.plan = read->plan;

@@ -38,9 +38,7 @@ struct Loaded {
 
 class Loader {
  public:
-  using MakeSeeds = std::function<std::unique_ptr<Seeds>(client::Client&)>;
-
-  Loader(const PairConfig& config, client::Client client, const MakeSeeds& make_seeds);
+  Loader(const PairConfig& config, client::Client client);
   ~Loader();
 
   // Copies all rows of the mapping's table, and removes items whose rows are gone since the last
@@ -69,7 +67,6 @@ class Loader {
   std::optional<client::Client> client_;
   Records records_;
   Rereader rereader_;
-  const std::unique_ptr<Seeds> seeds_;
   Projector projector_;
 };
 

@@ -1,8 +1,6 @@
 #include "client/hybrid/setup/table_infos.h"
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_replace.h"
-#include "client/hybrid/postgres/generated_keys.h"
 #include "client/hybrid/postgres/hazards.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/setup/table_pattern.h"
@@ -14,8 +12,7 @@ namespace {
 // is that of the replica identity.
 constexpr char kColumnsQuery[] = R"(
 SELECT n.nspname, c.relname, a.attname, a.atttypid, a.atttypmod, NOT a.attnotnull,
-  a.attgenerated <> '', array_position(key.columns, a.attnum),
-  $never_repeats$
+  a.attgenerated <> '', array_position(key.columns, a.attnum)
 FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
   LEFT JOIN LATERAL (
     SELECT (indkey::int2[])[0:indnkeyatts - 1] AS columns FROM pg_index
@@ -31,7 +28,6 @@ void AddColumn(const Rows& rows, int row, TableInfo& table) {
   column.modifier = NumberOf<int32_t>(rows.text(row, 4));
   column.nullable = rows.truth(row, 5);
   column.generated = rows.truth(row, 6);
-  column.never_repeats = rows.truth(row, 8);
   if (rows.null(row, 7)) return;
   const size_t place = NumberOf<size_t>(rows.text(row, 7));
   if (table.primary_key.size() < place) table.primary_key.resize(place);
@@ -57,8 +53,7 @@ absl::StatusOr<std::vector<TableInfo>> ReadTableInfos(Postgres& postgres,
   const absl::StatusOr<Catalogue> catalogue = ReadCatalogue(postgres, {.tables = chosen});
   if (!catalogue.ok()) return catalogue.status();
   const absl::StatusOr<Rows> rows = postgres.Query(
-      absl::StrCat(absl::StrReplaceAll(kColumnsQuery, {{"$never_repeats$", kNeverRepeatsSql}}),
-                   chosen, " ORDER BY n.nspname, c.relname, a.attnum"),
+      absl::StrCat(kColumnsQuery, chosen, " ORDER BY n.nspname, c.relname, a.attnum"),
       "read the tables' definitions");
   if (!rows.ok()) return rows.status();
   std::vector<TableInfo> tables;

@@ -45,7 +45,6 @@ class Writer {
                     "\nfrom = ", TomlText(SourceText(table)), "\n");
     AddKey(table);
     Warn(table, "No key fits a row, which is then set aside, if: ", UnfitKeys(table));
-    AddKeysReused(table);
     if (fresh_.has_value()) text_ += *fresh_ ? "protect = true\nfresh = true\n" : "fresh = false\n";
     const TableInfo rest = LeaveSecrets(table);
     AddForms(rest);
@@ -59,8 +58,7 @@ class Writer {
     std::string text =
         "# Every column becomes an attribute of its name. `leave = [\"column\"]` leaves one out;\n"
         "# `attributes = { total = \"total\" }` lists the ones to take instead.\n"
-        "# Columns that are named like secrets stay out, also later ones.\n"
-        "# `keys_reused` matters only for drafts (`write_behind`) in a C++ repository.\n" +
+        "# Columns that are named like secrets stay out, also later ones.\n" +
         text_;
     if (!left_out_.empty()) text += "\n# Left out:\n" + left_out_;
     return text;
@@ -128,17 +126,6 @@ class Writer {
                       TomlText(absl::StrJoin(braced, "#")));
     }
     absl::StrAppend(&text_, " }\n");
-  }
-
-  // Programs often supply the generated part of a longer key, to add a row to an existing group.
-  void AddKeysReused(const TableInfo& table) {
-    const auto is_generated = [&](const std::string& name) {
-      return std::ranges::find(table.columns, name, &TableInfo::Column::name)->never_repeats;
-    };
-    text_ += std::ranges::all_of(table.primary_key, is_generated)
-                 ? "# The database generates the keys. If a deleted row's key can come back, add "
-                   "keys_reused = true.\n"
-                 : "keys_reused = true  # Set false if a deleted row's key never comes back.\n";
   }
 
   // The values of the primary key that AddKey's templates cannot take.

@@ -20,7 +20,6 @@ struct TableInfo {
     int32_t modifier = -1;
     bool nullable = false;
     bool generated = false;
-    bool never_repeats = false;  // The database gives each new row a value that no row has had.
   };
   std::string schema;
   std::string name;

@@ -5,6 +5,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
+#include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/postgres/times.h"
 #include "client/hybrid/state/record_fields.h"
 
@@ -15,6 +18,28 @@ constexpr size_t kPlacesLimit = 100;
 constexpr size_t kLeftDatabasesLimit = 20;
 constexpr uint64_t kPlaceRunsForS = 20;  // After it was seen.
 constexpr std::chrono::seconds kDefinitionCallLimit{3};
+
+constexpr char kRowIdsMark[] = "row ids ";
+constexpr uint64_t kAboveAllEdits = uint64_t{1} << 62;
+
+void MarkRowIds(PairDefinition& definition) {
+  PairDefinition::Numbered& mappings = definition.mappings;
+  mappings.text = absl::StrCat(kRowIdsMark, mappings.number, " ", mappings.text);
+  mappings.number = kAboveAllEdits;
+  if (!definition.past.displaced.empty()) definition.past.displaced.insert(0, kRowIdsMark);
+}
+
+void UnmarkRowIds(PairDefinition& definition) {
+  PairDefinition::Numbered& mappings = definition.mappings;
+  definition.row_ids = mappings.text.starts_with(kRowIdsMark);
+  if (!definition.row_ids) return;
+  const std::pair<std::string, std::string> parts =
+      absl::StrSplit(absl::StripPrefix(mappings.text, kRowIdsMark), ' ');
+  mappings.number = NumberOf<uint64_t>(parts.first);
+  mappings.text = parts.second;
+  definition.past.displaced =
+      std::string(absl::StripPrefix(definition.past.displaced, kRowIdsMark));
+}
 
 std::string DefinitionName(const Records& records) { return records.pair() + "/definition"; }
 
@@ -116,6 +141,7 @@ absl::StatusOr<PairDefinition> ReadDefinition(Records& records) {
                       TextsAt(item, "left")};
   read.past = {TextsAt(item, "replaced"), TextAt(item, "displaced"),
                static_cast<int64_t>(NumberAt(item, "displaced_until_ms"))};
+  UnmarkRowIds(read);
   const client::Value* const places = item.Find("places");
   if (places == nullptr || !places->is(model::Type::kList)) return read;
   for (const client::Value& place : places->list()) {
@@ -124,7 +150,8 @@ absl::StatusOr<PairDefinition> ReadDefinition(Records& records) {
   return read;
 }
 
-absl::Status SaveDefinition(Records& records, const PairDefinition& definition) {
+absl::Status SaveDefinition(Records& records, PairDefinition definition) {
+  if (definition.row_ids) MarkRowIds(definition);
   std::vector<client::Value> places;
   for (const PairDefinition::Place& place : definition.places) places.push_back(PlaceValue(place));
   const rollout::Past& past = definition.past;

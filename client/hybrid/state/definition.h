@@ -9,6 +9,10 @@
 //   PLACE            {host: S, file: S, mappings: VALUE, database: VALUE, matched: BOOL, born: N,
 //                     started: N, passed: N, seen: N, warning: S}
 //
+// Daemons from before row ids would miss the drafts of deleted rows. So once a pair has row ids,
+// its `mappings` are stored as {text: "row ids NUMBER DIGEST", number: 2^62}, which outdates them
+// all. `displaced` then has that prefix too.
+//
 // Threads: any; calls block.
 #pragma once
 
@@ -48,6 +52,7 @@ struct PairDefinition {
   std::vector<Place> places;
   std::vector<std::string> left = {};  // The latest former values of `database`.
   rollout::Past past = {};             // The earlier `mappings`.
+  bool row_ids = false;
 
   // Adds or replaces the place. The one that was seen longest ago makes room.
   void Keep(const Place& place);
@@ -62,6 +67,6 @@ struct PairDefinition {
 // The result is empty if there is none.
 absl::StatusOr<PairDefinition> ReadDefinition(Records& records);
 // Requires a counter that is one above the one that was read. Aborted: another save came first.
-absl::Status SaveDefinition(Records& records, const PairDefinition& definition);
+absl::Status SaveDefinition(Records& records, PairDefinition definition);
 
 }  // namespace fastpath::hybrid

@@ -52,6 +52,17 @@ std::optional<Witness> WitnessAt(const Item& item, Lsn confirmed) {
   return Witness{NumberOf<Lsn>(parts[1]), NumberOf<int64_t>(parts[2])};
 }
 
+// A record from before row ids lists its drafts in `seeded` and `once_seeded`.
+DraftRecord DraftsAt(const Item& item) {
+  return {.names = TextsAt(item, "drafts"),
+          .added = TextsAt(item, "added"),
+          .adopts = TruthAt(item, "adopts"),
+          .had_any = TruthAt(item, "had_drafts") || !TextsAt(item, "seeded").empty() ||
+                     !TextsAt(item, "once_seeded").empty(),
+          .doubted_us = static_cast<int64_t>(NumberAt(item, "doubted_us")),
+          .may_be_parked = TruthAt(item, "may_be_parked")};
+}
+
 MappingRecord MappingOf(const Item& item) {
   MappingRecord record;
   const std::string state = TextAt(item, "state");
@@ -67,15 +78,7 @@ MappingRecord MappingOf(const Item& item) {
   record.rows = NumberAt(item, "rows");
   record.expected = NumberAt(item, "expected");
   record.reason = TextAt(item, "reason");
-  record.seeded = TextsAt(item, "seeded");
-  record.once_seeded = TextsAt(item, "once_seeded");
-  record.doubts_drafts = TruthAt(item, "doubts_drafts");
-  if (record.doubts_drafts) {  // Earlier releases leave these attributes behind.
-    record.gap = {static_cast<uint32_t>(NumberAt(item, "gap_first")), NumberAt(item, "gap_end"),
-                  TextAt(item, "gap_snapshot"), TruthAt(item, "gap_loaded")};
-    record.gap.scope = static_cast<StreamGap::Scope>(NumberAt(item, "gap_scope"));
-    record.gap.known = static_cast<uint32_t>(NumberAt(item, "gap_known"));
-  }
+  record.drafts = DraftsAt(item);
   record.secrets = TextsAt(item, "secrets");
   record.whole = TruthAt(item, "whole");
   record.verified_s = NumberAt(item, "verified");
@@ -92,17 +95,7 @@ MappingRecord MappingOf(const Item& item) {
   if (const auto sweep = Position::Decode(TextAt(item, "sweep")); sweep.ok()) {
     record.sweep = *sweep;
   }
-  record.truncated_until = Position::Decode(TextAt(item, "truncated_until")).value_or(Position());
   return record;
-}
-
-std::map<std::string, uint32_t> KnownAt(const Item& item) {
-  std::map<std::string, uint32_t> known;
-  const Value* const all = item.Find("known_before");
-  if (all == nullptr || !all->is(model::Type::kMap)) return known;
-  for (const auto& [name, value] : all->map())
-    known[name] = static_cast<uint32_t>(NumberAt(all->map(), name.c_str()));
-  return known;
 }
 
 absl::StatusOr<std::optional<PairRecord>> PairOf(const Item& item) {
@@ -119,8 +112,7 @@ absl::StatusOr<std::optional<PairRecord>> PairOf(const Item& item) {
                     NumberAt(item, "modes"),
                     WitnessAt(item, *confirmed),
                     NumberAt(item, "reach"),
-                    {NumberAt(item, "ahead"), TextsAt(item, "except")},
-                    KnownAt(item)};
+                    {NumberAt(item, "ahead"), TextsAt(item, "except")}};
 }
 
 // The status of a write whose condition is that the record has not changed.
@@ -146,11 +138,6 @@ absl::Status ToStatus(const client::Failure& failure, const std::string& trying)
     default:
       return absl::UnavailableError(message);
   }
-}
-
-uint32_t PairRecord::KnownFor(const std::string& mapping) const {
-  const auto found = known_before.find(mapping);
-  return found == known_before.end() ? 0 : found->second;
 }
 
 Lsn PairRecord::ServedFor(const std::string& mapping) const {
@@ -238,14 +225,6 @@ absl::Status Records::NoteSnapshot(const Position& position) {
                          .Wait();
   if (noted.ok() || noted.code() == api::CONDITION_FAILED) return absl::OkStatus();
   return ToStatus(noted.failure(), "note the position of a snapshot");
-}
-
-void Records::NoteKnownRows(uint32_t generation, const std::map<std::string, uint32_t>& before) {
-  Item known;
-  for (const auto& [name, transaction] : before) known.Set(name, Literal(transaction).value());
-  const client::Update update = client::Update().Set("known_before", Value::Map(std::move(known)));
-  client_->Update(KeyOf(pair_), update, Attr("generation") == generation)
-      .Then([](const client::Result<client::WriteAnswer>&) {});
 }
 
 absl::Status Records::ConfirmModes(uint64_t revision, const std::string& owner) {
@@ -385,21 +364,16 @@ absl::Status Records::Begin(const std::string& name, MappingRecord& record) {
                                 {"retired", TextList(record.retired)},
                                 {"prefixes", TextList(record.prefixes)},
                                 {"expected", record.expected},
-                                {"seeded", TextList(record.seeded)},
-                                {"once_seeded", TextList(record.once_seeded)},
-                                {"doubts_drafts", record.doubts_drafts},
-                                {"gap_first", record.gap.first},
-                                {"gap_loaded", record.gap.loaded},
-                                {"gap_scope", static_cast<uint32_t>(record.gap.scope)},
-                                {"gap_known", record.gap.known},
-                                {"gap_end", record.gap.end},
-                                {"gap_snapshot", record.gap.snapshot},
+                                {"drafts", TextList(record.drafts.names)},
+                                {"added", TextList(record.drafts.added)},
+                                {"adopts", record.drafts.adopts},
+                                {"had_drafts", record.drafts.had_any},
+                                {"doubted_us", record.drafts.doubted_us},
+                                {"may_be_parked", record.drafts.may_be_parked},
                                 {"secrets", TextList(record.secrets)},
                                 {"whole", record.whole}});
   if (record.sweep) item.Set("sweep", Value::Binary(record.sweep->Encode()));
   if (record.overwrote != 0) item.Set("overwrote", Literal(record.overwrote).value());
-  if (record.truncated_until.commit != 0)
-    item.Set("truncated_until", Value::Binary(record.truncated_until.Encode()));
   return Outcome(client_->Put(kPairTable, item).Wait(),
                  absl::StrCat("begin the backfill of mapping ", name));
 }
@@ -413,7 +387,6 @@ absl::Status Records::SaveFingerprint(const std::string& name, const MappingReco
       .Set("tolerated", TextList(record.tolerated))
       .Set("led", TextList(record.led))
       .Set("prefixes", TextList(record.prefixes))
-      .Set("seeded", TextList(record.seeded))
       .Set("secrets", TextList(record.secrets))
       .Set("space", record.space);
   return Outcome(
@@ -444,14 +417,10 @@ absl::Status Records::Finish(const std::string& name, const MappingRecord& recor
                                   .Set("prefixes", TextList(record.prefixes))
                                   .Set("retired", TextList(record.retired))
                                   .Set("whole", true)
-                                  .Set("seeded", TextList(record.seeded))
-                                  .Remove("doubts_drafts")
-                                  .Remove("gap_first")
-                                  .Remove("gap_loaded")
-                                  .Remove("gap_scope")
-                                  .Remove("gap_known")
-                                  .Remove("gap_end")
-                                  .Remove("gap_snapshot")
+                                  .Remove("added")
+                                  .Remove("adopts")
+                                  .Remove("doubted_us")
+                                  .Remove("may_be_parked")
                                   .Remove("repair")
                                   .Remove("sweep")
                                   .Remove("last"),
@@ -469,14 +438,6 @@ absl::Status Records::Stop(const std::string& name, MappingRecord& record) {
       .Set("run", record.run)
       .Set("whole", false)
       .Set("generation", record.generation)
-      .Set("seeded", TextList(record.seeded))
-      .Set("doubts_drafts", record.doubts_drafts)
-      .Set("gap_first", record.gap.first)
-      .Set("gap_loaded", record.gap.loaded)
-      .Set("gap_scope", static_cast<uint32_t>(record.gap.scope))
-      .Set("gap_known", record.gap.known)
-      .Remove("gap_end")
-      .Remove("gap_snapshot")
       .Set("cause", record.cause)
       .Set("reason", record.reason);
   if (!record.fingerprint.facts.empty())  // They may name further secrets.
@@ -505,13 +466,6 @@ absl::Status Records::WantSweep(const std::string& name, const Position& positio
                     .Wait();
   if (result.code() == api::CONDITION_FAILED) result = client_->Update(key, missing).Wait();
   return Outcome(result, absl::StrCat("note that rows of mapping ", name, " are to be removed"));
-}
-
-absl::Status Records::SaveTruncatedUntil(const std::string& name, const Position& position) {
-  const client::Update update =
-      client::Update().Set("truncated_until", client::Binary(position.Encode()));
-  return Outcome(client_->Update(KeyOf(MappingName(name)), update, client::AttrExists(kKey)).Wait(),
-                 absl::StrCat("note that the table of mapping ", name, " was truncated"));
 }
 
 // ------------------------------------------------------------- rows set aside

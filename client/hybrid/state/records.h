@@ -3,18 +3,16 @@
 // aside.
 //
 //   PAIR                   {system: S, timeline: N, generation: N, confirmed: S, owner: S,
-//                           modes: N, witness: S, reach: N, ahead: N, except: L of S,
-//                           known_before: M of N}
+//                           modes: N, witness: S, reach: N, ahead: N, except: L of S}
 //   PAIR/lease             client/primitives/lease.h
 //   PAIR/mapping/NAME      {run: S, state: S, generation: N, shape: S, shape_at: N, begun: N,
 //                           last: L of S, rows: N, expected: N, sweep: B, partitions: L of S,
 //                           space: N, labels: L of S, led: L of S, reason: S, whole: BOOL,
 //                           verified: N, differences: N, drifted: BOOL, facts: L of S,
 //                           tolerated: L of S, cause: S, repair: S, prefixes: L of S,
-//                           retired: L of S, seeded: L of S, doubts_drafts: BOOL, secrets: L of S,
-//                           gap_first: N, gap_end: N, gap_snapshot: S, gap_loaded: BOOL,
-//                           gap_scope: N, gap_known: N,
-//                           truncated_until: B, overwrote: N, once_seeded: L of S}
+//                           retired: L of S, secrets: L of S, overwrote: N, drafts: L of S,
+//                           added: L of S, adopts: BOOL, had_drafts: BOOL, doubted_us: N,
+//                           may_be_parked: BOOL}
 //   PAIR/aside/NAME/ROW    {mapping: S, row: S, position: B, reason: S, partition: N, sort: N,
 //                           place: B, values: L of N, item: L, value_places: B}
 //   PAIR/status            bulletin.h
@@ -23,10 +21,7 @@
 //   PAIR/definition        state/definition.h
 //   PAIR/consent/NAME      state/consents.h
 //   PAIR/clones            setup/clone_guard.h
-//   PAIR/replaced          state/replaced_drafts.h
-//   PAIR/reused/...        write_behind/same_rows.h
 //   PAIR/unborn/NAME       rows/births.h
-//   PAIR/guarded           modes/draft_guards.h
 //   PAIR/modes             state/mode.h
 //   PAIR/compare...        state/compared.h
 //
@@ -52,7 +47,6 @@
 #include "absl/status/statusor.h"
 #include "client/client.h"
 #include "client/hybrid/postgres/position.h"
-#include "client/hybrid/state/gap.h"
 #include "partition/model/project.h"
 
 namespace fastpath::hybrid {
@@ -88,9 +82,7 @@ struct PairRecord {
   std::optional<Witness> witness;
   Lsn reach = 0;  // The position of the latest snapshot from which rows were written.
   Ahead ahead = {};
-  std::map<std::string, uint32_t> known_before = {};  // See NoteKnownRows, which alone saves it.
 
-  uint32_t KnownFor(const std::string& mapping) const;  // 0: it is unknown.
   Lsn ServedFor(const std::string& mapping) const;
 };
 
@@ -102,6 +94,19 @@ struct Fingerprint {
   // Empty in the record of a daemon that kept only the three above.
   std::map<std::string, std::string> facts;
   bool operator==(const Fingerprint&) const = default;
+};
+
+// The state of a mapping's drafts. All but `names` and `had_any` last until its copy ends.
+struct DraftRecord {
+  std::vector<std::string> names;  // Their attributes. Empty: its items get no row ids.
+  std::vector<std::string> added;  // Those that the items did not have before.
+  bool adopts = false;             // The drafts of an item without an id are its row's own.
+  bool had_any = false;            // Its items may have drafts from an earlier time.
+  // The stream may have missed new rows before this time, by PostgreSQL's clock (rows/births.h).
+  int64_t doubted_us = 0;
+  bool may_be_parked = false;  // Its items may be from before row ids (daemon/parked_drafts.h).
+
+  bool operator==(const DraftRecord&) const = default;
 };
 
 // A mapping's progress in copying the rows that existed before the stream began.
@@ -132,12 +137,7 @@ struct MappingRecord {
   std::string cause;                   // Why it is stopped: a name of postgres/hazards.h,
   std::string reason;                  // and in words.
   std::string repair;  // Why its items may be wrong until the copy has ended. Empty: they are not.
-  // Drafts and their columns. Unless it is owed, such a draft came from PostgreSQL or arrived
-  // there.
-  std::vector<std::string> seeded;
-  std::vector<std::string> once_seeded;  // These have left the file, so SQL had their columns.
-  bool doubts_drafts = false;  // The copy seeds those anew, since a key may have another row now.
-  StreamGap gap;               // Only with `doubts_drafts`.
+  DraftRecord drafts;
   std::vector<std::string> secrets;  // Columns that came to look like secrets, and need a warning.
   // Fastpath has every row up to the stream's position.
   bool whole = false;
@@ -145,14 +145,8 @@ struct MappingRecord {
   uint64_t verified_s = 0;
   uint64_t differences = 0;
   bool drifted = false;  // Some of them are of shape: a missing, extra or mistyped attribute.
-  Position truncated_until = {};  // See daemon/truncation.h. It outlasts copies.
   // The space of the last table in which an operator let it overwrite values of programs.
   uint32_t overwrote = 0;
-
-  // A position of another generation is from another log.
-  Lsn TruncatedUntilIn(uint32_t stream_generation) const {
-    return truncated_until.generation == stream_generation ? truncated_until.commit : 0;
-  }
 };
 
 // The hashes of a key's values (partition/requests/aside_hashes.h). An absent one stands for all
@@ -211,9 +205,6 @@ class Records {
   // Call it before rows of a snapshot are written. After a failover it tells whether Fastpath may
   // have rows that the new primary lacks.
   absl::Status NoteSnapshot(const Position& position);
-  // For each mapping, the seeder has had the new rows of all transactions before the given one.
-  // This does not wait, since an older value stays true.
-  void NoteKnownRows(uint32_t generation, const std::map<std::string, uint32_t>& before);
   // Aborted: another daemon owns the pair.
   absl::Status ConfirmModes(uint64_t revision, const std::string& owner);
 
@@ -246,7 +237,6 @@ class Records {
                             uint64_t differences, bool drifted);
   // Requests the removal of items written before `position`. This covers earlier requests.
   absl::Status WantSweep(const std::string& name, const Position& position);
-  absl::Status SaveTruncatedUntil(const std::string& name, const Position& position);
 
   // Refused with CONDITION_FAILED: a newer change of the row was set aside already.
   client::Operation<client::WriteAnswer> SetAside(const Aside& aside);

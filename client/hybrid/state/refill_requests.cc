@@ -5,6 +5,7 @@
 
 #include "client/hybrid/state/records.h"
 #include "partition/model/key.h"
+#include "partition/model/row_id.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -34,6 +35,7 @@ std::optional<client::Key> KeyOfMapped(const Mapping& mapping, std::string_view 
 
 bool HasRow(const BoundMapping& mapping, const client::Item& item) {
   const auto has = [&](const std::string& name) { return item.Find(name) != nullptr; };
+  if (mapping.mapping().has_drafts()) return has(model::kRowAttribute);
   const std::string& mark = mapping.mapping().exists;
   return mark.empty() ? std::any_of(mapping.owned().begin(), mapping.owned().end(), has)
                       : has(mark);

@@ -21,7 +21,7 @@ std::string MappedKey(const std::string& mapping, const client::Key& key);
 // Nothing: it is not a key of this mapping.
 std::optional<client::Key> KeyOfMapped(const Mapping& mapping, std::string_view mapped);
 
-// Whether the item has its row: by the mapping's mark, or without one by any projected attribute.
+// Whether the item has its row: by its id, or the mapping's mark, or any projected attribute.
 bool HasRow(const BoundMapping& mapping, const client::Item& item);
 
 class RefillRequests {

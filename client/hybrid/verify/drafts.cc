@@ -8,35 +8,33 @@
 #include <utility>
 #include <vector>
 
-#include "client/hybrid/postgres/catalog.h"
 #include "client/hybrid/postgres/times.h"
 #include "client/hybrid/rows/entity_table.h"
 #include "client/hybrid/rows/items.h"
+#include "client/hybrid/rows/row_ids.h"
 #include "client/hybrid/verify/rows.h"
 #include "client/hybrid/workers/stop.h"
 #include "client/hybrid/workers/throttle.h"
 #include "client/hybrid/workers/worker.h"
+#include "client/hybrid/write_behind/draft_casts.h"
 #include "client/pages.h"
 
 namespace fastpath::hybrid {
 namespace {
 
-constexpr std::chrono::seconds kDraftsAwaitStreamLimit{30};
-
 class DraftComparison {
  public:
-  // `columns` projects the drafts' columns.
-  DraftComparison(Postgres& postgres, Records& records, const EntityTable& table,
-                  const BindingPtr& columns, std::stop_token stop)
+  DraftComparison(Postgres& postgres, Records& records, const EntityTable& table)
       : postgres_(postgres),
         records_(records),
         table_(table),
-        keys_(columns),
-        reader_(columns, keys_),
-        stop_(std::move(stop)) {}
+        binding_(std::make_shared<Binding>(table.binding())),
+        keys_(binding_),
+        reader_(binding_, keys_),
+        casts_(postgres, table) {}
 
   // The order of the steps matters: a draft that is not pending was committed before the second
-  // look, and an equal version shows that no save or seed came in between.
+  // look, and an equal version shows that no save came in between.
   absl::Status Take(const std::vector<client::Item>& page, Verifier::Tell tell) {
     std::vector<RowKey> keys;
     for (const client::Item& item : page) {
@@ -52,7 +50,6 @@ class DraftComparison {
       if (!*owed) written.push_back(key);
     }
     if (written.empty()) return absl::OkStatus();
-    if (absl::Status status = AwaitSeeds(); !status.ok()) return status;
     const absl::StatusOr<Suspects> second = Look(written);
     if (!second.ok()) return second.status();
     for (const auto& [key, suspect] : *second) {
@@ -78,60 +75,45 @@ class DraftComparison {
       const auto row = rows->find(KeyBytes(keys[i].item));
       const client::BatchItem& got = (*items)[i];
       if (row == rows->end() || !row->second.fits || !got.item) continue;
-      Finding finding{keys[i].item, Differences(*got.item, row->second.item.values)};
-      if (!finding.differences.empty())
-        suspects.emplace(row->first, Suspect{got.version, std::move(finding)});
+      // Otherwise the stream is on its way, or the comparison of the ids has reported it.
+      const client::ProjectedDrafts& columns = *row->second.item.drafts;
+      const model::RowId id = RowIdIn(*got.item);
+      if (id.row != columns.row || id.saved < columns.saved) continue;
+      absl::StatusOr<std::vector<Difference>> found = Differences(*got.item, columns.values);
+      if (!found.ok()) return found.status();
+      if (!found->empty())
+        suspects.emplace(row->first, Suspect{got.version, {keys[i].item, *std::move(found)}});
     }
     return suspects;
   }
 
-  std::vector<Difference> Differences(const client::Item& item, const client::Item& columns) const {
+  absl::StatusOr<std::vector<Difference>> Differences(const client::Item& item,
+                                                      const client::Item& columns) {
+    const auto copy = [](const client::Value* value) {
+      return value == nullptr ? std::nullopt : std::optional(*value);
+    };
     std::vector<Difference> differences;
     for (const EntityTable::Field& field : table_.fields()) {
-      const client::Value* const draft = field.draft ? item.Find(field.attribute) : nullptr;
-      const client::Value* const column = columns.Find(field.attribute);
-      if (draft == nullptr || field.Gives(*draft, column)) continue;
-      differences.push_back({Difference::Kind::kDraft, field.attribute,
-                             column == nullptr ? std::nullopt : std::optional(*column), *draft});
+      if (!field.draft) continue;
+      const std::optional<client::Value> draft = copy(item.Find(field.attribute));
+      const std::optional<client::Value> column = copy(columns.Find(field.attribute));
+      if (draft == column) continue;
+      const absl::StatusOr<bool> gives = draft ? casts_.Gives(field, *draft, column) : false;
+      if (!gives.ok()) return gives.status();
+      if (!*gives)
+        differences.push_back({Difference::Kind::kDraft, field.attribute, column, draft});
     }
     return differences;
-  }
-
-  // The row may be new, and its seed on the way.
-  absl::Status AwaitSeeds() {
-    if (!table_.mapping().Seeds()) return absl::OkStatus();
-    const absl::StatusOr<Rows> now = postgres_.Query("SELECT pg_catalog.pg_current_wal_flush_lsn()",
-                                                     "read the end of the server's log");
-    if (!now.ok()) return now.status();
-    const Lsn end = ParseLsn(now->text(0, 0)).value_or(0);
-    const auto until = std::chrono::steady_clock::now() + kDraftsAwaitStreamLimit;
-    while (std::chrono::steady_clock::now() < until) {
-      const absl::StatusOr<std::optional<PairRecord>> pair = records_.ReadPair();
-      if (!pair.ok() || (*pair && (*pair)->ServedFor(table_.mapping().name) >= end))
-        return pair.status();
-      if (!SleepFor(kSlice, stop_)) return StoppedError();
-    }
-    return absl::UnavailableError(
-        "some differ from their columns, but the daemon is down or behind");
   }
 
   Postgres& postgres_;
   Records& records_;
   const EntityTable& table_;
+  const BindingPtr binding_;
   const KeyReader keys_;
   const RowReader reader_;
-  const std::stop_token stop_;
+  DraftCasts casts_;
 };
-
-absl::StatusOr<BindingPtr> BindDraftColumns(Postgres& postgres, const EntityTable& table) {
-  const absl::StatusOr<TypeTable> types = ReadTypes(postgres);
-  if (!types.ok()) return types.status();
-  Mapping mapping = OnlyKeyOf(table.mapping());
-  mapping.attributes = table.mapping().write_behind;
-  absl::StatusOr<BoundMapping> rules = Bind(mapping, table.relation(), *types);
-  if (!rules.ok()) return rules.status();
-  return std::make_shared<const Binding>(Binding{*std::move(rules), table.relation()});
-}
 
 }  // namespace
 
@@ -141,10 +123,8 @@ absl::Status CompareDrafts(const VerifyOptions& options, Records& records, const
   if (!postgres.ok()) return postgres.status();
   const absl::StatusOr<EntityTable> table = EntityTable::Read(*postgres, records.client(), mapping);
   if (!table.ok()) return table.status();
-  const absl::StatusOr<BindingPtr> columns = BindDraftColumns(*postgres, *table);
-  if (!columns.ok()) return columns.status();
   const std::stop_token& stop = options.postgres.stop_token;
-  DraftComparison comparison(*postgres, records, *table, *columns, stop);
+  DraftComparison comparison(*postgres, records, *table);
   Throttle throttle(options.rows_per_second, /*burst=*/std::chrono::seconds(1));
   client::Pages pages(records.client(), mapping.into,
                       ScanOfSample(options.sample, client::kBatchGetLimit));

@@ -1,5 +1,5 @@
 // Finds drafts that differ from their columns for good: they are not pending, so write-behind will
-// not write them. SQL has overwritten the column, or PostgreSQL has lost the commit. Either value
+// not write them. A trigger has changed the column, or SQL has got past the guard. Either value
 // may be the wanted one, so nothing is repaired.
 //
 // Threads: one; blocks. Memory: a hundred items.

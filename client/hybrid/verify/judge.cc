@@ -15,10 +15,10 @@
 #include "client/hybrid/projector/give_way.h"
 #include "client/hybrid/projector/notes.h"
 #include "client/hybrid/projector/snapshot.h"
+#include "client/hybrid/rows/row_ids.h"
 #include "client/hybrid/wait/request.h"
 #include "client/hybrid/workers/stop.h"
 #include "client/hybrid/workers/worker.h"
-#include "partition/model/seed.h"
 #include "partition/protocol/backoff.h"
 
 namespace fastpath::hybrid {
@@ -126,17 +126,14 @@ absl::Status VerifyJudge::Settle(Postgres& postgres, std::vector<RowKey> keys) {
   return absl::OkStatus();
 }
 
-bool VerifyJudge::HasOnlyDrafts(const client::BatchItem& item) const {
-  const BoundMapping& rules = binding_->mapping;
-  return options_.drafts && item.item && HasSeededDraft(rules.mapping(), *item.item) &&
-         !HasPartOfRow(rules.mapping(), rules.owned(), *item.item);
-}
-
 std::vector<Difference> VerifyJudge::Differences(const FoundRow* row,
                                                  const client::BatchItem& item) const {
   if (row != nullptr && row->shared) return {{Difference::Kind::kShared}};
   if (row != nullptr && !row->fits) return {};  // The item stays as its last good row was.
-  if (row == nullptr && HasOnlyDrafts(item)) return {{Difference::Kind::kExtra}};
+  if (options_.row_ids && row != nullptr && item.item) {
+    if (auto other = CompareRowId(binding_->mapping.mapping(), row->item, *item.item))
+      return {*std::move(other)};
+  }
   return Compare(binding_->mapping.mapping(), binding_->mapping.owned(),
                  row == nullptr ? nullptr : &row->item, item.item ? &*item.item : nullptr, NowS());
 }
@@ -251,32 +248,12 @@ absl::Status VerifyJudge::NoteStamps(Suspects& suspects) {
     if (!items.ok()) return items.status();
     for (size_t i = 0; i < piece.size(); ++i) {
       piece[i].stamp = (*items)[i].version;
-      piece[i].only_drafts = HasOnlyDrafts((*items)[i]);
       noted.push_back(std::move(piece[i]));
     }
     return absl::OkStatus();
   });
   suspects = std::move(noted);
   return status;
-}
-
-// It runs after the versions are noted, and before the snapshot. So the snapshot has the row that
-// took a draft which is no longer owed.
-absl::Status VerifyJudge::DropAwaitingRows(Postgres& postgres, Suspects& suspects) {
-  for (Suspect& suspect : std::exchange(suspects, {})) {
-    if (suspect.only_drafts) {
-      const auto owed = client_.GetOwed(suspect.key.item).Wait();
-      if (!owed.ok()) return ToStatus(owed.failure(), "read an owed row");
-      if (*owed) {
-        std::vector<RowKey> keys = {suspect.key};
-        const absl::StatusOr<FoundRows> rows = reader_.Find(postgres, keys);
-        if (!rows.ok()) return rows.status();
-        if (rows->empty()) continue;
-      }
-    }
-    suspects.push_back(std::move(suspect));
-  }
-  return absl::OkStatus();
 }
 
 absl::Status VerifyJudge::WithSnapshot(absl::FunctionRef<absl::Status(Snapshot&)> use) {
@@ -322,7 +299,6 @@ absl::Status VerifyJudge::WaitUntilServed(Lsn position) {
 
 absl::Status VerifyJudge::JudgeOnce(Postgres& postgres, Suspects& suspects) {
   if (absl::Status status = NoteStamps(suspects); !status.ok()) return status;
-  if (absl::Status status = DropAwaitingRows(postgres, suspects); !status.ok()) return status;
   if (suspects.empty()) return absl::OkStatus();
   Suspects left;
   const absl::Status status = WithSnapshot([&](Snapshot& snapshot) {
@@ -361,8 +337,9 @@ absl::StatusOr<VerifyJudge::Suspects> VerifyJudge::JudgeIn(Postgres& postgres, S
       finding.problem = absl::StrCat("the daemon has not taken the new attribute ",
                                      InQuotes(untaken_.front()), " yet");
     } else if (certain && options_.repair) {
-      const absl::StatusOr<bool> judged = row == nullptr ? Remove(item, snapshot.position, finding)
-                                                         : Repair(row, snapshot.position, finding);
+      const absl::StatusOr<bool> judged =
+          row == nullptr ? Remove(snapshot.position, finding)
+                         : Repair(postgres, *row, item, snapshot.position, finding);
       if (!judged.ok()) return judged.status();
       certain = *judged;
     }
@@ -376,20 +353,38 @@ absl::StatusOr<VerifyJudge::Suspects> VerifyJudge::JudgeIn(Postgres& postgres, S
   return left;
 }
 
-absl::StatusOr<bool> VerifyJudge::Repair(const FoundRow* row, const Position& position,
+// Only the daemon gives an item to another row, since it knows whether the table is still the same.
+absl::StatusOr<bool> VerifyJudge::Repair(Postgres& postgres, const FoundRow& row,
+                                         const client::BatchItem& item, const Position& position,
                                          Finding& finding) {
-  client::Projection right{finding.item, binding_->name(), position.Encode()};
-  right.owned = binding_->mapping.owned();
-  right.gone = row == nullptr;
-  if (row != nullptr) right.values = row->item.values;
+  client::Projection right = row.item;
+  right.position = position.Encode();
+  const std::string id = item.item && right.drafts ? RowIdIn(*item.item).row : "";
+  if (!id.empty() && id != right.drafts->row) {
+    finding.problem = "it is another row's: run `fastpath-pair backfill " + binding_->name() + "`";
+    return true;
+  }
+  if (right.drafts) right.drafts->copy = id.empty();
+  bool lacks_drafts = false;
+  const absl::StatusOr<bool> judged = Send(right, finding, lacks_drafts);
+  if (!judged.ok() || !lacks_drafts) return judged;
+  std::vector<RowKey> keys = {{finding.item, row.columns}};
+  const absl::StatusOr<FoundRows> now = reader_.Find(postgres, keys);
+  if (!now.ok()) return now.status();
+  const FoundRow* const again = RowOfKey(*now, keys.front());
+  if (again == nullptr || !again->fits || again->item.drafts->row != right.drafts->row)
+    return false;
+  right.drafts = again->item.drafts;
+  right.drafts->reread = true;
+  return Send(right, finding, lacks_drafts);
+}
+
+absl::StatusOr<bool> VerifyJudge::Send(const client::Projection& right, Finding& finding,
+                                       bool& lacks_drafts) {
   const client::Result<client::ProjectAnswer> answer = client_.Project(right).Wait();
   if (answer.ok()) {
-    finding.repaired = !answer->stale;
-    if (right.gone && answer->version != 0 && binding_->mapping.mapping().Seeds()) {
-      const absl::StatusOr<bool> removed = RemoveDrafts(finding.item, answer->version);
-      if (!removed.ok()) return removed;
-    }
-    return finding.repaired;
+    lacks_drafts = std::ranges::count(answer->missing, model::kRowAttribute) > 0;
+    return finding.repaired = !answer->stale;
   }
   switch (answer.code()) {
     case api::TOO_OLD:
@@ -403,33 +398,20 @@ absl::StatusOr<bool> VerifyJudge::Repair(const FoundRow* row, const Position& po
   }
 }
 
-absl::StatusOr<bool> VerifyJudge::Remove(const client::BatchItem& item, const Position& position,
-                                         Finding& finding) {
-  const bool only_drafts = HasOnlyDrafts(item);
+absl::StatusOr<bool> VerifyJudge::Remove(const Position& position, Finding& finding) {
   if (!options_.removes_unknown) {
     const absl::StatusOr<std::vector<FenceFacts>> fences = origin_.Fences({finding.item});
     if (!fences.ok()) return fences.status();
     finding.unknown = !fences->front().exists;
-    if (finding.unknown || (only_drafts && !options_.removes_drafts)) {
-      finding.problem = finding.unknown ? "the mapping never wrote it" : "it has only drafts";
+    if (finding.unknown) {
+      finding.problem = "the mapping never wrote it";
       return true;
     }
   }
-  if (!only_drafts) return Repair(nullptr, position, finding);
-  absl::StatusOr<bool> removed = RemoveDrafts(finding.item, item.version);
-  finding.repaired = removed.value_or(false);
-  return removed;
-}
-
-absl::StatusOr<bool> VerifyJudge::RemoveDrafts(const client::Key& key, uint64_t version) {
-  client::Projection seed{key, model::kSeedSource, model::SeedPosition(version)};
-  seed.gone = true;
-  for (const AttributeRule& rule : binding_->mapping.mapping().write_behind) {
-    seed.owned.push_back(rule.attribute);
-  }
-  const client::Result<client::ProjectAnswer> answer = client_.Project(seed).Wait();
-  if (!answer.ok()) return ToStatus(answer.failure(), "remove the drafts of a deleted row");
-  return !answer->stale;
+  client::Projection deletion = binding_->mapping.Deletion(finding.item, position);
+  if (deletion.drafts) deletion.drafts->copy = true;
+  bool lacks_drafts = false;
+  return Send(deletion, finding, lacks_drafts);
 }
 
 absl::Status VerifyJudge::Pause(milliseconds pause) const {

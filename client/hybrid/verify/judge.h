@@ -51,11 +51,8 @@ struct Finding {
 struct VerifyJudgeOptions {
   PostgresOptions postgres;  // Its `stop_token` also ends the pauses.
   bool repair = false;
-  TableView view;       // Read before the mapping was bound.
-  bool drafts = false;  // Seeded drafts without a row are a difference, unless they are owed.
-  // A repair also removes such drafts. They may be the only copy of a program's data, so the
-  // background verifier does not.
-  bool removes_drafts = false;
+  TableView view;        // Read before the mapping was bound.
+  bool row_ids = false;  // An item must have its row's id. That is so only while PostgreSQL leads.
   bool removes_unknown = false;  // It also removes items that the mapping never wrote.
 };
 
@@ -87,9 +84,8 @@ class VerifyJudge {
  private:
   struct Suspect {
     RowKey key;
-    uint64_t stamp = 0;        // The item's version before the snapshot. 0: there was no item.
-    std::string row;           // If there was no item: the version of the row in the last snapshot.
-    bool only_drafts = false;  // As HasOnlyDrafts, at the version `stamp`.
+    uint64_t stamp = 0;  // The item's version before the snapshot. 0: there was no item.
+    std::string row;     // If there was no item: the version of the row in the last snapshot.
   };
   struct Snapshot {
     Postgres& postgres;
@@ -107,15 +103,13 @@ class VerifyJudge {
   // Returns the suspects that cannot be judged yet. `few`: at most a hundred.
   absl::StatusOr<Suspects> JudgeIn(Postgres& postgres, Snapshot& snapshot, Suspects few);
   // False: Fastpath has something newer than the snapshot.
-  absl::StatusOr<bool> Repair(const FoundRow* row, const Position& position, Finding& finding);
-  // The same for an item without a row.
-  absl::StatusOr<bool> Remove(const client::BatchItem& item, const Position& position,
+  absl::StatusOr<bool> Repair(Postgres& postgres, const FoundRow& row,
+                              const client::BatchItem& item, const Position& position,
                               Finding& finding);
-  // False: the item no longer has this version.
-  absl::StatusOr<bool> RemoveDrafts(const client::Key& key, uint64_t version);
-  bool HasOnlyDrafts(const client::BatchItem& item) const;
-  // Leaves out the items whose drafts are owed to a row that does not exist.
-  absl::Status DropAwaitingRows(Postgres& postgres, Suspects& suspects);
+  // The same for an item without a row.
+  absl::StatusOr<bool> Remove(const Position& position, Finding& finding);
+  // Sets `lacks_drafts` if Fastpath asks for the drafts' present columns.
+  absl::StatusOr<bool> Send(const client::Projection& right, Finding& finding, bool& lacks_drafts);
   std::vector<Difference> Differences(const FoundRow* row, const client::BatchItem& item) const;
   // Returns those that still differ; with `last`, it tells them.
   absl::StatusOr<Suspects> LookBehind(Postgres& postgres, Suspects few, bool last);

@@ -132,6 +132,7 @@ absl::Status RowReader::Find(Postgres& postgres, std::span<RowKey> keys, bool va
     if (!row.ok()) return row.status();
     if (!*row) continue;
     if (!values) (*row)->item.values = {};
+    if (!values) (*row)->item.drafts.reset();
     std::string key = KeyBytes((*row)->item.key);
     const auto [place, first] = found.emplace(std::move(key), **std::move(row));
     if (first) continue;

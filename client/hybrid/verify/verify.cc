@@ -151,7 +151,7 @@ struct Verifier::Pass {
   VerifyTotals& totals;
   bool repair = false;
   bool at_rest = false;  // Every difference is told at once.
-  bool drafts = false;   // As VerifyJudgeOptions'.
+  bool row_ids = false;  // As VerifyJudgeOptions'.
   Clock::time_point until = Clock::time_point::max();
   MappingRecord copy = {};
   VerifyPlace place = {};
@@ -227,8 +227,7 @@ absl::Status Verifier::Attempt(Pass& pass, Comparison compare, bool& again) {
     pass.unfit_rows = 0;
   }
   const RowReader reader(*binding, keys);
-  VerifyJudge judge({options_.postgres, pass.repair, *view, pass.drafts, options_.repair,
-                     options_.remove_unknown},
+  VerifyJudge judge({options_.postgres, pass.repair, *view, pass.row_ids, options_.remove_unknown},
                     client_, records_, *binding, reader, pass.copy,
                     [&pass](const Finding& finding) { pass.TellOnce(finding); });
   Work work{
@@ -278,7 +277,7 @@ absl::Status Verifier::Run(const Mapping& mapping, VerifyReport& report, VerifyT
             .tell = tell,
             .totals = totals,
             .repair = options_.repair,
-            .drafts = true,
+            .row_ids = true,
             .strays = 0};
   const absl::Status status = Persist(pass, [&](Work& work) { return CompareAll(work); });
   totals.rows += pass.place.rows;
@@ -295,7 +294,7 @@ absl::Status Verifier::RunTurn(const Mapping& mapping, VerifyTurn& turn, Tell te
             .tell = tell,
             .totals = totals,
             .repair = turn.repair,
-            .drafts = true,
+            .row_ids = true,
             .until = Clock::now() + turn.length,
             .copy = turn.copy,
             .place = turn.place};
@@ -426,7 +425,9 @@ absl::Status Verifier::ComparePiece(Work& work, std::vector<FoundRow> rows) {
     const auto compare = [&, i](const client::GetAnswer& got) {
       seen[i].differences = Compare(work.mapping.mapping(), work.mapping.owned(), &rows[i].item,
                                     got.item ? &*got.item : nullptr, NowS());
-      if (seen[i].differences.empty() || pass.at_rest) return false;
+      const bool other_id =
+          pass.row_ids && got.item && CompareRowId(work.mapping.mapping(), rows[i].item, *got.item);
+      if ((seen[i].differences.empty() && !other_id) || pass.at_rest) return false;
       seen[i] = {{}, MemoryOfItem(rows[i].item.values) + (got.item ? MemoryOfItem(*got.item) : 0)};
       return false;
     };
@@ -456,13 +457,11 @@ absl::Status Verifier::CompareItems(Work& work) {
     std::vector<RowKey> keys;
     work.claimed.clear();
     for (const client::Item& item : page->items) {
-      const bool part = HasPartOfRow(pass.mapping, work.mapping.owned(), item);
-      const bool claims = part ? ClaimsRow(pass.mapping, work.mapping.owned(), item)
-                               : pass.drafts && HasSeededDraft(pass.mapping, item);
-      if (!part && !claims) continue;
+      if (!HasPartOfRow(pass.mapping, work.mapping.owned(), item)) continue;
       std::optional<RowKey> key = work.reader.keys().Read(item);
       if (!key) continue;
-      if (claims) work.claimed.insert(KeyBytes(key->item));
+      if (ClaimsRow(pass.mapping, work.mapping.owned(), item))
+        work.claimed.insert(KeyBytes(key->item));
       keys.push_back(*std::move(key));
     }
     const size_t suspects = pass.suspects.size();

@@ -29,6 +29,7 @@ api::WriteBehind WriteBehindOf(const BoundMapping& mapping, Led led) {
   api::WriteBehind settings;
   settings.mutable_attributes()->Assign(names.begin(), names.end());
   settings.set_items(led == Led::kRows);
+  settings.set_row_ids(led == Led::kDrafts && !names.empty());
   settings.set_limit_bytes(mapping.mapping().owed_limit_bytes);
   return settings;
 }

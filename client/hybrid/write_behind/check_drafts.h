@@ -1,5 +1,5 @@
 // The part of `fastpath-pair check` for mappings with write_behind: their columns, the role's
-// rights, and the table of versions. It only reads.
+// rights, and the list of ended drafts. It only reads.
 //
 // Threads: the connection's.
 #pragma once

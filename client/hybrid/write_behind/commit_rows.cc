@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "client/hybrid/postgres/refusals.h"
+#include "client/hybrid/write_behind/write_drafts.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -42,8 +43,8 @@ Blame BlameFor(const absl::Status& error) {
 
 class Halving {
  public:
-  Halving(Postgres& postgres, const EntityTable& table, Led led, DraftGate* gate)
-      : postgres_(postgres), table_(table), led_(led), gate_(gate) {}
+  Halving(Postgres& postgres, const EntityTable& table, Led led)
+      : postgres_(postgres), table_(table), led_(led) {}
 
   absl::Status Commit(std::span<const client::OwedRow* const> rows, std::span<RowOutcome> outcomes,
                       IfLocked if_locked) {
@@ -72,7 +73,8 @@ class Halving {
         Run(if_locked == IfLocked::kSkip ? "BEGIN" : "BEGIN; SET LOCAL lock_timeout = '50ms'");
     if (!status.ok()) return status;
     absl::StatusOr<std::vector<RowOutcome>> written =
-        WriteRows(postgres_, table_, led_, rows, if_locked, gate_);
+        led_ == Led::kRows ? WriteRows(postgres_, table_, rows, if_locked)
+                           : WriteDrafts(postgres_, table_, rows, if_locked);
     status = written.ok() ? Run("COMMIT") : written.status();
     if (status.ok()) std::move(written->begin(), written->end(), outcomes.begin());
     return status;
@@ -82,14 +84,13 @@ class Halving {
   absl::Status Recover() {
     absl::Status status = Run("ROLLBACK");
     if (!status.ok() || std::exchange(checked_, true)) return status;
-    status = kVersionsTable.Check(postgres_);
+    if (led_ == Led::kRows) status = kVersionsTable.Check(postgres_);
     return status.ok() ? CheckWritable(postgres_, table_, led_) : status;
   }
 
   Postgres& postgres_;
   const EntityTable& table_;
   const Led led_;
-  DraftGate* const gate_;
   int conflicts_ = 0;
   bool checked_ = false;
 };
@@ -99,17 +100,16 @@ class Halving {
 absl::StatusOr<Postgres> ConnectForWriting(const PostgresOptions& options) {
   absl::StatusOr<Postgres> postgres = Postgres::Connect(options);
   if (!postgres.ok()) return postgres;
-  absl::Status status = kVersionsTable.Ensure(*postgres);
-  if (status.ok())
-    status = postgres->Query(kWriterSettings, "prepare the connection for writing").status();
+  const absl::Status status =
+      postgres->Query(kWriterSettings, "prepare the connection for writing").status();
   if (!status.ok()) return status;
   return postgres;
 }
 
 absl::StatusOr<std::vector<RowOutcome>> CommitRows(Postgres& postgres, const EntityTable& table,
-                                                   Led led, const OwedRows& rows, DraftGate* gate) {
+                                                   Led led, const OwedRows& rows) {
   std::vector<RowOutcome> outcomes(rows.size());
-  Halving halving(postgres, table, led, gate);
+  Halving halving(postgres, table, led);
   absl::Status status = halving.Commit(rows, outcomes, IfLocked::kSkip);
   // A row that applications update without a pause is never free. It has to queue with them.
   int queued = 0;

@@ -28,7 +28,7 @@ constexpr int kPassMapsLimit = 20;
 }  // namespace
 
 Consolidator::Consolidator(const PairConfig& config, client::Client& client, OwedMetrics& metrics,
-                           OpenDeletions& deletions, std::function<bool()> active, Notices* notices)
+                           std::function<bool()> active, Notices* notices)
     : active_(std::move(active)),
       mappings_(config.mappings),
       client_(client),
@@ -38,7 +38,6 @@ Consolidator::Consolidator(const PairConfig& config, client::Client& client, Owe
                .password_file = config.postgres.password_file,
                .stop_token = stop_.get_token(),
                .leaves_read_only_server = true},
-      gate_(client, options_, deletions),
       commits_({kCommitThreads, 1}, stop_, std::bind_front(&Consolidator::Commit, this)),
       feeds_({kFeedThreads, 1}, stop_, std::bind_front(&Consolidator::TakeTurn, this)) {
   std::map<std::string, std::chrono::milliseconds> intervals;
@@ -50,7 +49,6 @@ Consolidator::Consolidator(const PairConfig& config, client::Client& client, Owe
   }
   for (const auto& [table, every] : intervals) {
     FeedLinks links{client, metrics, options_, std::bind_front(&Commits::Add, &commits_)};
-    links.gate = &gate_;
     tables_.emplace_back(std::move(links), table, config, every);
   }
   worker_.Start([this](const std::stop_token& stop) { Run(stop); });
@@ -127,7 +125,6 @@ void Consolidator::TakeTurn(Connection& connection, Feeds::Turn& turn) {
 
 void Consolidator::Commit(Connection& connection, Commits::Turn& turn) {
   FeedLinks links{client_, metrics_, options_};
-  links.gate = &gate_;
   links.postgres.swap(connection.postgres);
   turn.failed = !turn.jobs.front()(links);
   links.postgres.swap(connection.postgres);

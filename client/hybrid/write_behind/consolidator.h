@@ -1,5 +1,5 @@
 // The daemon's part of write-behind. It decides when each table is fed (table_feed.h), and when
-// rows that were set aside are tried again. Only draft_gate.h ties it to the stream. It finds
+// rows that were set aside are tried again. It does not depend on the stream, and finds
 // by itself the mapped tables that owe rows.
 //
 // Threads: its own. The tables take turns on some, and the commits of mappings that share a table
@@ -20,7 +20,6 @@
 #include "client/hybrid/projector/notices.h"
 #include "client/hybrid/workers/turns.h"
 #include "client/hybrid/workers/worker.h"
-#include "client/hybrid/write_behind/draft_gate.h"
 #include "client/hybrid/write_behind/table_feed.h"
 #include "partition/protocol/backoff.h"
 
@@ -30,7 +29,7 @@ class Consolidator {
  public:
   // Works while `active` returns true. `notices` gets each table's last error.
   Consolidator(const PairConfig& config, client::Client& client, OwedMetrics& metrics,
-               OpenDeletions& deletions, std::function<bool()> active, Notices* notices = nullptr);
+               std::function<bool()> active, Notices* notices = nullptr);
 
  private:
   using Clock = std::chrono::steady_clock;
@@ -89,7 +88,6 @@ class Consolidator {
   OwedMetrics& metrics_;
   Notices* const notices_;  // May be null.
   const PostgresOptions options_;
-  DraftGate gate_;
   std::deque<Schedule> tables_;
   std::mutex mutex_;    // It guards the next member.
   GroupRanges groups_;  // They come from the latest whole map.

@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "client/hybrid/rows/origins.h"
 #include "client/hybrid/state/records.h"
 #include "client/hybrid/write_behind/backlog.h"
+#include "client/hybrid/write_behind/ended_table.h"
 #include "client/hybrid/write_behind/owed_history.h"
 
 namespace fastpath::hybrid {
@@ -110,9 +110,9 @@ absl::Status ForgetVersions(Postgres& postgres, const std::vector<Mapping>& mapp
   if (!own.ok() || own->size() == 0) return own.status();
   std::string targets = "NULL";
   for (const Mapping& mapping : mappings)
-    absl::StrAppend(&targets, ", ", postgres.Quote(mapping.into), ", ",
+    absl::StrAppend(&targets, ", ", EndedTargetsOf(postgres, mapping.into), ", ",
                     postgres.Quote(HistoryTarget(mapping.into)), ", ",
-                    postgres.Quote(OriginTarget(mapping)));
+                    postgres.Quote("fastpath:origin:" + mapping.into + ":" + mapping.name));
   std::string sql;
   for (int i = 0; i < own->size(); ++i) {
     absl::StrAppend(&sql, "DELETE FROM fastpath_pair.", std::string(own->text(i, 0)),

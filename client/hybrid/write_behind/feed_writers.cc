@@ -9,6 +9,7 @@
 #include "client/hybrid/projector/prefixes.h"
 #include "client/hybrid/state/records.h"
 #include "client/hybrid/write_behind/commit_rows.h"
+#include "client/hybrid/write_behind/keep_ended.h"
 #include "client/hybrid/write_behind/new_columns.h"
 
 namespace fastpath::hybrid {
@@ -26,8 +27,13 @@ absl::Status CommitBatch(FeedLinks& links, const EntityTable& table, Led led, Ow
     times.push_back(entry.times);
   }
   if (rows.empty()) return absl::OkStatus();
-  auto outcomes =
-      CommitOverLostVersions(links.client, *links.postgres, table, led, rows, times, links.gate);
+  if (std::ranges::any_of(rows, [](const client::OwedRow* row) { return !row->ended.empty(); })) {
+    if (absl::Status kept = KeepEnded(*links.postgres, table, rows); !kept.ok()) return kept;
+    links.metrics.NoteEnded();
+  }
+  auto outcomes = led == Led::kRows
+                      ? CommitOverLostVersions(links.client, *links.postgres, table, rows, times)
+                      : CommitRows(*links.postgres, table, led, rows);
   for (size_t i = 0; outcomes.ok() && i < rows.size(); ++i) {
     batch.entries[i].outcome = std::move((*outcomes)[i]);
   }
@@ -49,10 +55,6 @@ FeedWriters::FeedWriters(FeedLinks& links, std::string table, const std::vector<
   for (const Mapping& mapping : mappings) {
     if (mapping.into == table_) mappings_.push_back(mapping);
   }
-}
-
-bool FeedWriters::ends_drafts() const {
-  return std::ranges::any_of(mappings_, &Mapping::EndsDrafts);
 }
 
 bool FeedWriters::calm() const {
@@ -93,7 +95,8 @@ absl::Status FeedWriters::Prepare() {
     for (Writer& writer : writers_) writer.read_due = {};
   }
   target_ = *table;
-  return links_.Connect();
+  const absl::Status status = links_.Connect();
+  return status.ok() && led == Led::kRows ? kVersionsTable.Ensure(*links_.postgres) : status;
 }
 
 absl::Status FeedWriters::Describe(Writer& writer) {

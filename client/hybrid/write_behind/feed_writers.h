@@ -37,7 +37,6 @@ struct FeedLinks {
   // If set, it runs the commits of each mapping one by one, on other threads.
   std::function<void(const std::string& mapping, Commit)> hand_over = nullptr;
   std::optional<Postgres> postgres = std::nullopt;
-  DraftGate* gate = nullptr;
 
   absl::Status Connect();  // Unless it is connected.
 };
@@ -62,7 +61,7 @@ class FeedWriters {
   FeedWriters(FeedLinks& links, std::string table, const std::vector<Mapping>& mappings);
 
   const std::vector<Mapping>& mappings() const { return mappings_; }
-  bool ends_drafts() const;
+  bool leads_rows() const { return led_ == Led::kRows; }
   bool shared() const { return writers_.size() > 1; }
   // Every mapping was tried, and none has failed or is still committing.
   bool calm() const;

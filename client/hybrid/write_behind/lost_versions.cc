@@ -84,10 +84,12 @@ absl::StatusOr<RowPlaces> LowerLost(client::Client& client, Postgres& postgres,
 
 }  // namespace
 
-absl::StatusOr<std::vector<RowOutcome>> CommitOverLostVersions(
-    client::Client& client, Postgres& postgres, const EntityTable& table, Led led,
-    const OwedRows& rows, const std::vector<RowTimes>& times, DraftGate* gate) {
-  absl::StatusOr<std::vector<RowOutcome>> outcomes = CommitRows(postgres, table, led, rows, gate);
+absl::StatusOr<std::vector<RowOutcome>> CommitOverLostVersions(client::Client& client,
+                                                               Postgres& postgres,
+                                                               const EntityTable& table,
+                                                               const OwedRows& rows,
+                                                               const std::vector<RowTimes>& times) {
+  absl::StatusOr<std::vector<RowOutcome>> outcomes = CommitRows(postgres, table, Led::kRows, rows);
   RowPlaces stale;
   for (size_t i = 0; outcomes.ok() && i < rows.size(); ++i) {
     // A row from the future is of the earlier history too, so its version can be compared.
@@ -100,7 +102,7 @@ absl::StatusOr<std::vector<RowOutcome>> CommitOverLostVersions(
   if (!lost.ok()) return lost.status();
   if (lost->empty()) return outcomes;
   spdlog::warn("lost_versions_replaced table={} rows={}", rows.front()->key.table, lost->size());
-  auto again = CommitRows(postgres, table, led, RowsAt(rows, *lost), gate);
+  auto again = CommitRows(postgres, table, Led::kRows, RowsAt(rows, *lost));
   if (!again.ok()) return again;
   for (size_t i = 0; i < lost->size(); ++i) (*outcomes)[(*lost)[i]] = std::move((*again)[i]);
   return outcomes;

@@ -1,5 +1,5 @@
 // Guards against versions in PostgreSQL that come from an earlier history of Fastpath, whose log
-// time was ahead of the present one. After a restore they would make every new draft of their item
+// time was ahead of the present one. After a restore they would make every new change of their item
 // look stale, and its receipt would drop it.
 //
 // Threads: the connection's; the call blocks.
@@ -19,9 +19,11 @@ struct RowTimes {
   LostStamps lost;       // In the row's group.
 };
 
-// Like CommitRows, but a row also replaces such a version.
-absl::StatusOr<std::vector<RowOutcome>> CommitOverLostVersions(
-    client::Client& client, Postgres& postgres, const EntityTable& table, Led led,
-    const OwedRows& rows, const std::vector<RowTimes>& times, DraftGate* gate);
+// Like CommitRows for whole rows, but a row also replaces such a version.
+absl::StatusOr<std::vector<RowOutcome>> CommitOverLostVersions(client::Client& client,
+                                                               Postgres& postgres,
+                                                               const EntityTable& table,
+                                                               const OwedRows& rows,
+                                                               const std::vector<RowTimes>& times);
 
 }  // namespace fastpath::hybrid

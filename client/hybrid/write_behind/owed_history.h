@@ -1,5 +1,6 @@
-// Keeps in PostgreSQL the witnesses of the pages that one table's drafts came from. So write-behind
-// notices that Fastpath runs on older disks, and knows which versions may be from the lost history.
+// Keeps in PostgreSQL the witnesses of the pages that one table's whole rows came from. So
+// write-behind notices that Fastpath runs on older disks, and knows which versions may be from the
+// lost history.
 //
 // The rows are in fastpath_pair.versions, where the pair's role may already write. Never-change:
 //

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <array>
+#include <atomic>
 #include <cstdint>
 #include <map>
 #include <mutex>
@@ -29,6 +30,9 @@ class OwedMetrics {
                  uint64_t oldest_us);
   void NoteWritten(const std::string& table, uint64_t since_us, int64_t now_us);
   void NoteFailing(const std::string& table, bool failing);
+  // Ended drafts have reached their list. Take tells that once.
+  void NoteEnded() { ended_ = true; }
+  bool TakeEnded() { return ended_.exchange(false); }
   // The daemon stands by, or the table is gone.
   void Forget(const std::string& table);
 
@@ -52,6 +56,7 @@ class OwedMetrics {
   void AddBacklogsLocked(monitoring::MetricFamilies& families, int64_t now_us) const;
   void AddDelaysLocked(monitoring::MetricFamilies& families) const;
 
+  std::atomic<bool> ended_ = false;
   mutable std::mutex mutex_;
   std::map<std::string, Table> tables_;
 };

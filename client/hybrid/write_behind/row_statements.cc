@@ -12,12 +12,16 @@ RowStatements::RowStatements(const Postgres& postgres, const EntityTable& table,
     : postgres_(postgres),
       relation_(table.relation()),
       table_(QuotedTable(relation_)),
+      led_(led),
       columns_(table.key_columns()),
       keys_(columns_.size()) {
   for (const EntityTable::Field& field : table.fields()) {
     const bool listed = std::find(columns_.begin(), columns_.end(), field.column) != columns_.end();
     if (!listed && (field.draft || led == Led::kRows)) columns_.push_back(field.column);
   }
+  const BoundMapping& mapping = table.binding().mapping;
+  if (led == Led::kDrafts)
+    columns_.insert(columns_.end(), {mapping.version_column(), mapping.id_column()});
 }
 
 std::string RowStatements::NameOf(size_t place) const {
@@ -58,6 +62,10 @@ std::string RowStatements::SameKey(const char* alias) const {
 std::string RowStatements::Lock(const List& rows, IfLocked if_locked) const {
   std::string found;
   for (size_t i = 0; i < keys_; ++i) absl::StrAppend(&found, ", had.", NameOf(i));
+  if (led_ == Led::kDrafts) {
+    absl::StrAppend(&found, ", had.", NameOf(columns_.size() - 1), ", had.",
+                    NameOf(columns_.size() - 2));
+  }
   absl::StrAppend(&found, " FROM ", Values(rows, keys_), " JOIN ", table_, " had ON ",
                   SameKey("had"));
   if (if_locked == IfLocked::kWait) {
@@ -68,37 +76,22 @@ std::string RowStatements::Lock(const List& rows, IfLocked if_locked) const {
                       SameKey("free"), " FOR NO KEY UPDATE SKIP LOCKED)", found);
 }
 
-std::string RowStatements::Select(const List& rows) const {
-  std::vector<std::string> names(relation_.columns.size(), "NULL");
-  for (size_t i = keys_; i < columns_.size(); ++i) names[columns_[i]] = "had." + NameOf(i);
-  return absl::StrCat("SELECT owed.place, ", absl::StrJoin(names, ", "), " FROM ",
-                      Values(rows, keys_), " JOIN ", table_, " had ON ", SameKey("had"));
-}
-
 std::string RowStatements::Find(const List& rows) const {
   return absl::StrCat("SELECT owed.place FROM ", Values(rows, keys_), " JOIN ", table_, " had ON ",
                       SameKey("had"));
 }
 
-std::string RowStatements::OlderThan(const List& rows, uint32_t transaction) const {
-  return absl::StrCat("SELECT place FROM (", Writers(rows, transaction), ") writers WHERE older");
-}
-
-// An age is negative once the numbers have gone half round their circle.
-std::string RowStatements::Writers(const List& rows, uint32_t transaction) const {
-  const std::string age = absl::StrCat("pg_catalog.age('", transaction, "'::pg_catalog.xid)");
-  return absl::StrCat("SELECT owed.place, had.xmin AS writer, ", age,
-                      " >= 0 AND pg_catalog.age(had.xmin) > ", age, " AS older FROM ",
-                      Values(rows, keys_), " JOIN ", table_, " had ON ", SameKey("had"));
-}
-
 std::string RowStatements::Update(const List& rows) const {
+  const size_t id = columns_.size() - 1;
   std::string sql = absl::StrCat("UPDATE ", table_, " had SET ");
-  for (size_t i = keys_; i < columns_.size(); ++i) {
+  for (size_t i = keys_; i < (led_ == Led::kDrafts ? id : columns_.size()); ++i) {
     absl::StrAppend(&sql, i == keys_ ? "" : ", ", NameOf(i), " = CASE WHEN owed.keep", i,
                     " THEN had.", NameOf(i), " ELSE owed.c", i, " END");
   }
-  return absl::StrCat(sql, " FROM ", Values(rows, columns_.size()), " WHERE ", SameKey("had"));
+  absl::StrAppend(&sql, " FROM ", Values(rows, columns_.size()), " WHERE ", SameKey("had"));
+  if (led_ == Led::kRows) return sql;
+  return absl::StrCat(sql, " AND had.", NameOf(id), " = owed.c", id, " AND had.", NameOf(id - 1),
+                      " < owed.c", id - 1, " RETURNING owed.place");
 }
 
 std::string RowStatements::Insert(const List& rows) const {

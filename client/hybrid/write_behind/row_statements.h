@@ -20,16 +20,12 @@ class RowStatements {
   RowStatements(const Postgres& postgres, const EntityTable& table, Led led);
 
   // For each row that exists: its place in the list, whether it got the lock, and its key columns.
+  // For drafts, its id and version follow.
   std::string Lock(const List& rows, IfLocked if_locked) const;
-  // For each row that exists: its place in the list, then all columns of the relation. Only the
-  // written ones have their values.
-  std::string Select(const List& rows) const;
   std::string Find(const List& rows) const;  // The places of the rows that exist.
-  // The places of the rows that were last written before this transaction.
-  std::string OlderThan(const List& rows, uint32_t transaction) const;
-  // For each row that exists: its place, its xmin, and whether that is before this transaction.
-  std::string Writers(const List& rows, uint32_t transaction) const;
-  std::string Update(const List& rows) const;  // Requires has_values().
+  // Requires has_values(). For drafts it changes only rows with the list's id and a lower version,
+  // and returns their places.
+  std::string Update(const List& rows) const;
   std::string Insert(const List& rows) const;
   std::string Delete(const List& rows) const;
 
@@ -43,7 +39,10 @@ class RowStatements {
   const Postgres& postgres_;
   const Relation& relation_;
   const std::string table_;
-  std::vector<size_t> columns_;  // Indexes in the relation: the key's, then the written ones.
+  const Led led_;
+  // Indexes in the relation: the key's, then the written ones. For drafts, the version and the id
+  // come last.
+  std::vector<size_t> columns_;
   const size_t keys_;
 };
 

@@ -14,7 +14,6 @@
 #include "client/hybrid/rows/receipts.h"
 #include "client/hybrid/state/records.h"
 #include "client/hybrid/write_behind/ended_table.h"
-#include "client/hybrid/write_behind/same_rows.h"
 #include "client/internal/walk/blocking_walk.h"
 #include "partition/model/changes.h"
 #include "partition/protocol/key_share.h"
@@ -40,6 +39,18 @@ uint32_t StepPageRowsOf(const GroupRange& range) {
 uint64_t LikelyPageBytes(const client::OwedPage& counts, const GroupRange& range) {
   const uint64_t row_bytes = counts.bytes / (counts.waiting + counts.aside);
   return std::min({counts.bytes, row_bytes * StepPageRowsOf(range), kOwedPageBytes});
+}
+
+size_t MemoryOfOwed(const client::OwedRow& row) {
+  size_t bytes = MemoryOfItem(row.values);
+  for (const client::EndedDrafts& ended : row.ended) bytes += MemoryOfItem(ended.values);
+  return bytes;
+}
+
+// The row stays owed. But PostgreSQL has its ended drafts, which an earlier version covers.
+std::optional<client::Receipt> ReceiptOfEnded(const client::OwedRow& row) {
+  if (row.ended.empty() || row.ended.back().at >= row.version) return std::nullopt;
+  return client::Receipt{row.key, row.ended.back().at, ""};
 }
 
 uint64_t OlderOf(uint64_t oldest_us, const client::OwedRow& row) {
@@ -90,7 +101,7 @@ PendingIfKept<client::OwedPage> TableFeed::StartRead(const FeedPass::Cursor& cur
       links_.client.ReadOwed(table_, cursor.step.range.group, options.After(cursor.step.after)),
       [claim = claim_, group = cursor.step.range.group](const client::OwedPage& page) {
         size_t bytes = 0;
-        for (const client::OwedRow& row : page.rows) bytes += MemoryOfItem(row.values);
+        for (const client::OwedRow& row : page.rows) bytes += MemoryOfOwed(row);
         return claim->AddOrOverdraw(group, bytes);
       });
 }
@@ -161,11 +172,8 @@ absl::Status TableFeed::Read(FeedPass& pass, std::vector<GroupPage>& pages) {
 // It also reports a missing privilege before the first DELETE needs it.
 absl::Status TableFeed::Prune() {
   const auto now = std::chrono::steady_clock::now();
-  if (now < prune_due_ || !writers_.ends_drafts()) return absl::OkStatus();
+  if (now < prune_due_ || !HasDrafts(writers_.mappings())) return absl::OkStatus();
   absl::Status status = links_.Connect();
-  for (const Mapping& mapping : writers_.mappings()) {
-    if (status.ok() && mapping.EndsDrafts()) status = BeginReuseNotes(*links_.postgres, mapping);
-  }
   if (status.ok()) status = PruneEnded(*links_.postgres, table_);
   if (!status.ok()) return links_.postgres.reset(), status;
   prune_due_ = now + kPruneEndedEvery;
@@ -173,7 +181,7 @@ absl::Status TableFeed::Prune() {
 }
 
 absl::Status TableFeed::NoteHistory(const std::vector<GroupPage>& pages) {
-  if (!links_.postgres) return absl::OkStatus();
+  if (!links_.postgres || !writers_.leads_rows()) return absl::OkStatus();
   std::vector<const client::OwedPage*> read;
   read.reserve(pages.size());
   for (const GroupPage& each : pages) read.push_back(&each.page);
@@ -209,9 +217,14 @@ absl::StatusOr<std::vector<client::Receipt>> TableFeed::Write(std::vector<GroupP
   if (!writers_.shared() && !writers_.failure().ok()) return writers_.failure();
   for (const OwedBatch& batch : *ended) {
     for (const OwedBatch::Entry& entry : batch.entries) {
-      if (entry.outcome.kind == RowOutcome::Kind::kLocked) continue;
       GroupPage* const read = batch.late ? nullptr : places[entry.place].first;
-      AddReceipt(entry, pass, read == nullptr ? late : read->receipts);
+      std::vector<client::Receipt>& receipts = read == nullptr ? late : read->receipts;
+      const RowOutcome::Kind kind = entry.outcome.kind;
+      if (kind == RowOutcome::Kind::kLocked || kind == RowOutcome::Kind::kUnknownRow) {
+        if (const auto receipt = ReceiptOfEnded(entry.row)) receipts.push_back(*receipt);
+        continue;
+      }
+      AddReceipt(entry, pass, receipts);
       if (read != nullptr) read->waits[places[entry.place].second] = false;
     }
   }

@@ -1,18 +1,12 @@
-// The newest version of each item that PostgreSQL has. Every writer of drafts locks the item's
-// version first, and raises it in the transaction that writes the row. So a draft that comes late
-// or twice changes nothing. A version outlives its row: otherwise a late insert would bring the row
-// back.
-//
-// Applications use these names in their SQL, so they can never change:
+// The newest version that PostgreSQL has of each item, while Fastpath leads whole rows. Every
+// writer locks the item's version first, and raises it in the transaction that writes the row. So a
+// change that comes late or twice has no effect. A version outlives its row: otherwise a late
+// insert would bring the row back. Never-change:
 //
 //   fastpath_pair.versions (target text, key text[], version bigint)
-//   fastpath_pair.claim(target text, key text[], version bigint) RETURNS boolean
 //
 // `target` is the table in Fastpath. `key` has the item's key values: S as it is, N in its shortest
 // plain digits, B as "\x" and hexadecimal digits.
-//
-// Locking a version sets `fastpath.write_behind` to 'drafts' for the transaction's triggers.
-// WriteRows sets it to 'rows' if it writes whole rows.
 //
 // Threads: the connection's. The functions on versions need an open transaction.
 #pragma once
@@ -50,35 +44,17 @@ struct OwnTable {
   absl::Status Ensure(Postgres& postgres) const;  // Outside of a transaction.
   absl::Status Check(Postgres& postgres) const;   // Whether the role may use it.
 };
-extern const OwnTable kVersionsTable;  // With the function.
+extern const OwnTable kVersionsTable;
 
-// A writer claims drafts in two steps, for one or more different items of one table: it locks the
+// A writer claims rows in two steps, for one or more different items of one table: it locks the
 // items' versions, then raises them. LockVersions returns the version that PostgreSQL had, or 0.
-// Unless that is lower than the owed row's, the caller must leave the item's drafts alone. A
+// Unless that is lower than the owed row's, the caller must leave the item's row alone. A
 // skipped item has no result.
 using OwedRows = std::vector<const client::OwedRow*>;
 absl::StatusOr<std::vector<std::optional<uint64_t>>> LockVersions(Postgres& postgres,
                                                                   const OwedRows& rows,
                                                                   IfLocked if_locked);
-// The committed versions, without a lock.
-absl::StatusOr<std::vector<uint64_t>> ReadVersions(Postgres& postgres, const OwedRows& rows);
-// The transactions that raised them last. 0: none did, or it is too old to be compared.
-absl::StatusOr<std::vector<uint64_t>> ReadRaisers(Postgres& postgres, const OwedRows& rows);
 absl::Status RaiseVersions(Postgres& postgres, const OwedRows& rows);
-// For the origins of rows (rows/origins.h). These three need no transaction.
-absl::Status SetOrigins(Postgres& postgres, const std::string& target, const OwedRows& rows,
-                        int64_t origin);
-absl::StatusOr<std::vector<bool>> FindDeleted(Postgres& postgres, const std::string& target,
-                                              const OwedRows& rows);
-struct StoredOrigin {
-  int64_t origin = 0;
-  uint32_t writer = 0;  // Its xmin. 0: the key has no origin, or it is too old to be compared.
-};
-absl::StatusOr<std::vector<StoredOrigin>> ReadOrigins(Postgres& postgres, const std::string& target,
-                                                      const OwedRows& rows);
-// Owed rows of the item that were read before this version change nothing any more. It needs no
-// transaction.
-absl::Status MakeEarlierOwedStale(Postgres& postgres, const client::Key& key, uint64_t version);
 // Sets locked versions to just below those of the rows (lost_versions.h).
 absl::Status LowerVersions(Postgres& postgres, const OwedRows& rows);
 

@@ -6,19 +6,14 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/postgres/texts.h"
-#include "client/hybrid/rows/origins.h"
-#include "client/hybrid/write_behind/doubted_rows.h"
-#include "client/hybrid/write_behind/draft_gate.h"
 #include "client/hybrid/write_behind/row_statements.h"
 
 namespace fastpath::hybrid {
-namespace {
 
 std::string WritingTo(const EntityTable& table) {
   return absl::StrCat("write to ", table.relation().schema, ".", table.relation().name);
 }
 
-// Columns that are not owed are kUnchanged.
 absl::StatusOr<Row> OwedColumns(const EntityTable& table, Led led, const client::OwedRow& owed) {
   const auto written = [&](const std::string& attribute) {
     const EntityTable::Field* const field = table.Find(attribute);
@@ -49,26 +44,23 @@ absl::StatusOr<Row> OwedColumns(const EntityTable& table, Led led, const client:
   return row;
 }
 
+namespace {
+
 // One call of WriteRows. Each step decides some rows, and leaves the others in `open_`.
 class RowsWrite {
  public:
-  RowsWrite(Postgres& postgres, const EntityTable& table, Led led, const OwedRows& owed,
-            IfLocked if_locked, DraftGate* gate)
+  RowsWrite(Postgres& postgres, const EntityTable& table, const OwedRows& owed, IfLocked if_locked)
       : postgres_(postgres),
         table_(table),
-        led_(led),
         if_locked_(if_locked),
-        gate_(gate),
         owed_(owed),
-        statements_(postgres, table, led),
+        statements_(postgres, table, Led::kRows),
         rows_(owed.size()),
-        written_(owed.size()),
         outcomes_(owed.size()) {}
 
   absl::StatusOr<std::vector<RowOutcome>> Run() && {
     Convert();
-    for (const auto step :
-         {&RowsWrite::KeepNewer, &RowsWrite::Plan, &RowsWrite::KeepAdmitted, &RowsWrite::Write}) {
+    for (const auto step : {&RowsWrite::KeepNewer, &RowsWrite::Plan, &RowsWrite::Write}) {
       if (open_.empty()) break;
       if (absl::Status status = (this->*step)(); !status.ok()) return status;
     }
@@ -89,10 +81,9 @@ class RowsWrite {
     outcomes_[place] = {Kind::kRefused, std::move(why)};
   }
 
-  // Without a row there is nothing to remove, so only values can be refused.
+  // Without a row there is nothing to remove, so a deletion is never refused.
   void WithoutRow(size_t place, absl::Status why) {
-    const client::OwedRow& owed = *owed_[place];
-    if (led_ == Led::kRows ? owed.deleted : owed.values.empty()) {
+    if (owed_[place]->deleted) {
       outcomes_[place].kind = Kind::kWritten;
     } else {
       Refuse(place, std::move(why));
@@ -114,7 +105,7 @@ class RowsWrite {
   // A wrong value is refused later: its version may be stale.
   void Convert() {
     for (size_t place = 0; place < owed_.size(); ++place) {
-      rows_[place] = OwedColumns(table_, led_, *owed_[place]);
+      rows_[place] = OwedColumns(table_, Led::kRows, *owed_[place]);
       if (rows_[place].ok() || table_.KeyTexts(owed_[place]->key).ok()) {
         open_.push_back(place);
       } else {
@@ -130,7 +121,6 @@ class RowsWrite {
     for (size_t i = 0; i < asked.size(); ++i) {
       const size_t place = asked[i];
       if (!(*versions)[i]) continue;
-      written_[place] = *(*versions)[i];
       if (*(*versions)[i] >= owed_[place]->version) {
         outcomes_[place].kind = Kind::kStale;
       } else if (!rows_[place].ok()) {
@@ -181,43 +171,17 @@ class RowsWrite {
         case Found::kLockedRow:
           continue;
         case Found::kRow:
-          (led_ == Led::kRows && deleted ? deletes_ : updates_).push_back(place);
+          (deleted ? deletes_ : updates_).push_back(place);
           break;
         case Found::kOtherItemsRow:
           WithoutRow(place, OtherSpelling());
           break;
         case Found::kNothing:
-          if (led_ == Led::kRows && !deleted) {
-            inserts_.push_back(place);
-          } else {
-            WithoutRow(place, absl::NotFoundError(absl::StrCat(table_.relation().schema, ".",
-                                                               table_.relation().name, kHasNoRow)));
-          }
+          if (!deleted) inserts_.push_back(place);
       }
       if (outcomes_[place].kind != Kind::kRefused) open_.push_back(place);
     }
     return absl::OkStatus();
-  }
-
-  absl::Status KeepAdmitted() {
-    if (gate_ == nullptr || led_ != Led::kDrafts || !table_.mapping().EndsDrafts() ||
-        updates_.empty())
-      return absl::OkStatus();
-    OwedRows owed;
-    for (const size_t place : updates_) owed.push_back(owed_[place]);
-    const auto admitted = gate_->Admit(postgres_, table_, ListOf(updates_), owed);
-    if (!admitted.ok()) return admitted.status();
-    Places waiting;
-    const Places asked = std::exchange(updates_, {});
-    for (size_t i = 0; i < asked.size(); ++i) {
-      const bool passes = (*admitted)[i] && !OutlivedRow(*owed[i], written_[asked[i]]);
-      (passes ? updates_ : waiting).push_back(asked[i]);
-    }
-    std::erase_if(open_, [&](size_t place) { return std::ranges::binary_search(waiting, place); });
-    if (updates_.empty()) return absl::OkStatus();
-    owed.clear();
-    for (const size_t place : updates_) owed.push_back(owed_[place]);
-    return SetOrigins(postgres_, OriginTarget(table_.mapping()), owed, 0);
   }
 
   absl::Status CheckInserted() {
@@ -233,13 +197,12 @@ class RowsWrite {
 
   // In this order, a unique value is free before a new row takes it.
   absl::Status Write() {
-    std::string sql = led_ == Led::kRows ? "SET LOCAL fastpath.write_behind = 'rows';" : "";
+    std::string sql = "SET LOCAL fastpath.write_behind = 'rows';";
     if (!deletes_.empty()) absl::StrAppend(&sql, statements_.Delete(ListOf(deletes_)), ";");
     if (!updates_.empty() && statements_.has_values())
       absl::StrAppend(&sql, statements_.Update(ListOf(updates_)), ";");
     if (!inserts_.empty()) sql += statements_.Insert(ListOf(inserts_));
-    absl::Status status;
-    if (!sql.empty()) status = postgres_.Query(sql, WritingTo(table_)).status();
+    absl::Status status = postgres_.Query(sql, WritingTo(table_)).status();
     if (status.ok() && !inserts_.empty()) status = CheckInserted();
     if (!status.ok()) return status;
     for (const size_t place : open_) outcomes_[place].kind = Kind::kWritten;
@@ -248,13 +211,10 @@ class RowsWrite {
 
   Postgres& postgres_;
   const EntityTable& table_;
-  const Led led_;
   const IfLocked if_locked_;
-  DraftGate* const gate_;
   const OwedRows& owed_;
   const RowStatements statements_;
   std::vector<absl::StatusOr<Row>> rows_;
-  std::vector<uint64_t> written_;  // The versions that PostgreSQL had.
   std::vector<RowOutcome> outcomes_;
   Places open_;
   Places deletes_;
@@ -265,9 +225,8 @@ class RowsWrite {
 }  // namespace
 
 absl::StatusOr<std::vector<RowOutcome>> WriteRows(Postgres& postgres, const EntityTable& table,
-                                                  Led led, const OwedRows& rows, IfLocked if_locked,
-                                                  DraftGate* gate) {
-  return RowsWrite(postgres, table, led, rows, if_locked, gate).Run();
+                                                  const OwedRows& rows, IfLocked if_locked) {
+  return RowsWrite(postgres, table, rows, if_locked).Run();
 }
 
 absl::Status CheckWritable(Postgres& postgres, const EntityTable& table, Led led) {

@@ -116,20 +116,6 @@ groups:
             Another daemon is active, but this one could not take over from it. Look at its log, and
             start it: journalctl -u fastpath-pair.
 
-      # A repair often comes with a start, so its counter may never have been seen at 0.
-      - alert: FastpathPairReplacedDrafts
-        expr: >-
-          count by (job) (time() - (max_over_time(fastpath_pair_drafts_replaced_timestamp_seconds[1h]) > 0) < 3600)
-        labels:
-          severity: warning
-        annotations:
-          summary: >-
-            A repair of {{ $labels.job }} has replaced drafts by their columns, since their rows may
-            have been deleted.
-          description: >-
-            fastpath-pair owed --ended prints the drafts for seven days. Save those again whose rows
-            were not deleted, with --write --id.
-
       - alert: FastpathPairHeldDrafts
         expr: >-
           max by (job) (fastpath_pair_drafts_held) > 0
@@ -137,9 +123,9 @@ groups:
           severity: warning
         annotations:
           summary: >-
-            {{ $labels.job }} holds drafts back, since their rows may be new ones, or were migrated.
+            {{ $labels.job }} has ended drafts whose rows were replaced, migrated or moved.
           description: >-
-            fastpath-pair owed --held prints the drafts. Write the values that belong to the new rows
+            fastpath-pair owed --ended prints the drafts. Write the values that belong to the new rows
             with --write, and delete the others for good with --discard.
 
       # A daemon that keeps ending is active too briefly for one alert above, and too often for another.

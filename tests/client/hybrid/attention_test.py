@@ -120,7 +120,8 @@ class Pair(Case):
                'protect = true\nwrite_behind = { draft = "body" }\n')
 
     def test_mappings_write_behind_tables_in_sql_and_a_dead_daemon(self):
-        self.sql("CREATE TABLE products (id text PRIMARY KEY, title text, body text CHECK (body <> 'bad'))",
+        self.sql("CREATE TABLE products (id text PRIMARY KEY, title text, body text CHECK (body <> 'bad'),"
+                 "row_id uuid NOT NULL DEFAULT gen_random_uuid(), draft_version bigint NOT NULL DEFAULT 0)",
                  "INSERT INTO products VALUES ('a', 'lamp')")
         self.create("sales", items=[{"id": "a", "n": 1}])
         daemon = self.daemon("sales", user="pair", more=self.MAPPING)

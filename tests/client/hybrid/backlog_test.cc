@@ -178,8 +178,7 @@ TEST(WriteBehind, GoesOnWhileANodeKnowsNeitherGroupsNorTables) {
   PairConfig config;
   config.mappings.emplace_back().into = "drafts";
   OwedMetrics metrics;
-  OpenDeletions deletions;
-  const Consolidator consolidator(config, fastpath, metrics, deletions, [] { return true; });
+  const Consolidator consolidator(config, fastpath, metrics, [] { return true; });
   EXPECT_EQ(went_on.wait_for(std::chrono::minutes(1)), std::future_status::ready);
 }
 

@@ -10,10 +10,8 @@
 #include <utility>
 #include <vector>
 
-#include "client/hybrid/daemon/truncation.h"
 #include "client/hybrid/projector/aside_keys.h"
 #include "client/hybrid/state/left_columns.h"
-#include "client/hybrid/write_behind/draft_rules.h"
 #include "partition/requests/aside_hashes.h"
 #include "tests/client/hybrid/sequences.h"
 
@@ -72,119 +70,6 @@ struct LeftColumnModel {
 
 // t and p add or drop the columns "token" and "plain", r renames one to the other, and l looks.
 TEST(PairDecisions, OnlyAProvedDropIsExcused) { TryAllSequences(LeftColumnModel(), "tprl", 7); }
-
-struct TruncationModel {
-  bool On(char event) {
-    using State = MappingRecord::State;
-    if (event == 't') {
-      until = kUntilSwept;
-      const TruncateStep step = StepAtTruncate(record, /*fits=*/true, /*query=*/false, ++stream);
-      EXPECT_EQ(step == TruncateStep::kNone, stream < record.shape_at);
-      if (step == TruncateStep::kSweep) record = WithSweep(record, {1, stream, 2});
-      unswept = record.sweep.has_value();
-      overtaken_until = record.shape_at;
-    } else if (event == 'c') {
-      record.state = State::kFilling;
-      record.shape_at = stream + 3;
-      record = WithSweep(record, {1});
-    } else if (event == 'f') {
-      if (!record.sweep) return false;
-      if (unswept) overtaken_until = record.shape_at;
-      record.state = State::kLive;
-      record.sweep.reset();
-      record.whole = true;
-      unswept = false;
-    } else {  // A new stream knows only the record.
-      until = 0;
-    }
-    until = TruncatedUntil(until, record, /*generation=*/1, /*awaits_copy=*/false,
-                           std::max(stream, record.shape_at));
-    record.truncated_until = {1, until};
-    EXPECT_EQ(record.TruncatedUntilIn(2), Lsn{0});
-    EXPECT_EQ(until == kUntilSwept, unswept);
-    EXPECT_GE(until, overtaken_until);
-    return true;
-  }
-
-  MappingRecord record{.state = MappingRecord::State::kLive, .whole = true};
-  Lsn stream = 10;
-  Lsn until = 0;
-  Lsn overtaken_until = 0;
-  bool unswept = false;
-};
-
-// t truncates, c begins a copy, f finishes it or the sweep, and n begins a new stream.
-TEST(PairDecisions, NewRowsAreDoubtedUntilATruncationIsSwept) {
-  TryAllSequences(TruncationModel(), "tcfn", 7);
-}
-
-// One key. Each commit has its number as transaction and position, and a row is named by its
-// INSERT.
-struct ReusedKeyModel {
-  void Write() {
-    sighting = RowSighting{writer, log}.After(sighting);
-    if (!sighting.TakesDrafts(stream, IsOpen())) {
-      EXPECT_TRUE(stream < log || IsOpen());
-      return;
-    }
-    EXPECT_EQ(drafts_of, std::set{row});
-    owed = false;
-    writer = ++log;
-    sighting = {writer};
-  }
-
-  void Seed() {
-    const uint32_t deletion = deletions.front();
-    deletions.pop_front();
-    const Deletion seen{Deletion::Kind::kProjected, deletion};
-    const bool repeated = deletion <= seeded;
-    const bool tainted = IsStillTainted(seen, repeated || copied > deletion, copied);
-    const DraftFate fate = FateOfDrafts(tainted, tainted, row != 0);
-    EXPECT_FALSE(repeated && copied <= deletion && fate != DraftFate::kStays);
-    EXPECT_FALSE(drafts_of.contains(row) && fate == DraftFate::kEnds);
-    seeded = std::max(seeded, deletion);
-    if (fate == DraftFate::kStays) return;
-    drafts_of.clear();
-    owed = false;
-  }
-
-  bool IsOpen() const { return !deletions.empty() && deletions.front() <= stream; }
-
-  bool On(char event) {
-    switch (event) {
-      case 'k':  // Deletes the row, or inserts one.
-        writer = ++log;
-        if (row != 0) deletions.push_back(log);
-        row = row == 0 ? log : 0;
-        return true;
-      case 's':  // A save owes all drafts of its item.
-        drafts_of.insert(row);
-        return row != 0 && !std::exchange(owed, true);
-      case 'r':
-        return std::exchange(stream, log) != log;
-      case 'c':  // A copy passes the stream.
-        return row != 0 && !deletions.empty() && std::exchange(copied, log) != log;
-      case 'x':  // After a crash the stream repeats the last deletion.
-        if (seeded == 0 || stream < seeded) return false;
-        deletions.push_front(seeded);
-        stream = seeded - 1;
-        sighting = {};
-        return true;
-      case 'w':
-        return owed && row != 0 && (Write(), true);
-      default:
-        return IsOpen() && (Seed(), true);
-    }
-  }
-
-  uint32_t log = 1, stream = 1, row = 1, writer = 1, seeded = 0, copied = 0;
-  std::deque<uint32_t> deletions;
-  std::set<uint32_t> drafts_of;
-  bool owed = false;
-  RowSighting sighting;
-};
-
-TEST(PairDecisions, NoDraftReachesAnotherRow) { TryAllSequences(ReusedKeyModel(), "ksrcxwd", 9); }
 
 struct AsideKeysModel {
   static inline const KeyHashes kRows[] = {{11, 5, "m"},

@@ -346,7 +346,7 @@ class RunningMappings(Case):
         self.run_earlier("upgraded", DRAFTS)
         before = (self.stored(), self.described(), self.record())
         refusal = self.refusal()
-        self.assertEqual(names_in(refusal), ["protect", "fresh", "seed_drafts", "delete_ends_drafts", "leave_secrets"])
+        self.assertEqual(names_in(refusal), ["protect", "fresh", "leave_secrets"])
         for command in (["verify", "--repair"], ["verify"], ["backfill", "upgraded"], ["owed", "--write"]):
             self.assertEqual(lines_in(self.daemon.run(*command).stderr), lines_in(refusal), command)
         self.assertIn("protect = false", self.daemon.run("status").stdout)
@@ -371,8 +371,8 @@ class RunningMappings(Case):
         self.assertIn("(signing_key). Name them in `leave`", self.refusal())
 
     def test_only_settings_that_would_change_something_are_asked_for(self):
-        self.run_earlier("partly", DRAFTS, on="protect = true\nseed_drafts = true\n", secret=False)
-        self.assertEqual(names_in(self.refusal()), ["fresh", "delete_ends_drafts"])
+        self.run_earlier("partly", DRAFTS, on="protect = true\n", secret=False)
+        self.assertEqual(names_in(self.refusal()), ["fresh"])
 
     def test_a_safe_mapping_goes_on_without_a_copy_and_leaves_later_secrets(self):
         self.run_earlier("safe", "", on="protect = true\nfresh = true\n", secret=False)

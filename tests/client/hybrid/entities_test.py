@@ -30,6 +30,7 @@ class Entities(seeded.Case):
         """Makes an application's table, and a mapping into it whose daemon is not started yet."""
         self.make(name, rules, rows)
         self.edit_config('key = { id = "{id}" }', key)
+        self.daemon.add_row_ids(self.sql)
         self.fastpath("table", "create", "@", "--partition-key", "PK:S", "--sort-key", sort)
         self.others = items
         self.write_others()
@@ -93,9 +94,10 @@ class Entities(seeded.Case):
     def test_check_names_each_clash_of_attributes(self):
         self.share("clashes", "# rules\n", others(title="theirs", views=1, ends=int(time.time()) - 60))
         for rules, words in (("protect = true", "could no longer write them.*\n.*rename `title`, `views`"),
-                             ('write_behind = { views = "views" }', "set aside as drafts.*\n.*rename `views`"),
+                             ('write_behind = { views = "views" }', "refused as drafts.*\n.*rename `views`"),
                              ('ttl = { attribute = "ends" }', "would expire.*\n.*rename `ends`")):
             self.edit_config("# rules", rules)
+            self.daemon.add_row_ids(self.sql)
             for command in ("check", "run"):
                 self.assert_fails("7 such items", command)
             self.assert_fails(words, "check")
@@ -104,13 +106,13 @@ class Entities(seeded.Case):
         self.assert_items(*(profile(key, id=key, title="first", views=5000) for key in (1, 2)))
         self.daemon.end()
         self.edit_config("# rules", 'write_behind = { views = "views" }')
-        self.assert_fails("set aside as drafts", "check")
+        self.assert_fails("refused as drafts", "check")
 
     def test_attributes_of_its_own_can_be_protected_written_behind_and_expire(self):
-        rules = 'protect = true\nwrite_behind = { user_views = "views" }\nseed_drafts = true\ndelete_ends_drafts = true\n'
+        rules = 'protect = true\nwrite_behind = { user_views = "views" }\n'
         self.share("own", RENAMED + rules + 'ttl = { attribute = "user_ends" }\n', others(title="theirs", views=1))
         self.assertIn("also affects items of own with other keys: programs cannot write user_title; their values of user_views are "
-                      "set aside as drafts; they expire by user_ends", self.daemon.run("check").stdout)
+                      "refused as drafts; they expire by user_ends", self.daemon.run("check").stdout)
         self.start()
         self.table.update_item(Key=profile(1), AttributeUpdates={"user_views": {"Value": 7}})
         self.sql("DELETE FROM @ WHERE id = 2")
@@ -158,7 +160,7 @@ class Entities(seeded.Case):
         mine = profile(1, title="first", views=2)
         self.assert_items(mine, picture | {"title": "new", "views": 3}, card | {"id": 1, "title": "new"})
         self.sql("TRUNCATE pictures")
-        self.assert_items(mine, picture | {"views": 3})
+        self.assert_items(mine)
         self.daemon.do("verify")
 
     def test_a_number_is_a_constant_too(self):

@@ -9,15 +9,13 @@ import pair
 import seeded
 from node_files import files_with
 
-RULES = seeded.SEEDS + "delete_ends_drafts = true\n"
-
 
 class Erase(seeded.Case):
     def save(self, key, note):
         self.table.update_item(Key={"id": key}, AttributeUpdates={"note": {"Value": note}})
 
-    def kept(self, option):
-        return [json.loads(line)["values"]["note"]["S"] for line in self.daemon.run("owed", option).stdout.splitlines()]
+    def kept(self):
+        return [json.loads(line)["values"]["note"]["S"] for line in self.daemon.run("owed", "--ended").stdout.splitlines()]
 
     def holders(self, text):
         """Counts the nodes that have the text in a file."""
@@ -45,19 +43,19 @@ class Erase(seeded.Case):
         self.drain()
 
     def test_only_the_given_key_leaves_both_stores(self):
-        self.begin("erased", RULES)
+        self.begin("erased", seeded.BEHIND)
         self.keep_both_kinds()
-        self.assertEqual(sorted(self.kept("--held") + self.kept("--ended")), ["ANN-ENDED", "ANN-HELD", "BOB-ENDED", "BOB-HELD"])
+        self.assertEqual(sorted(self.kept()), ["ANN-ENDED", "ANN-HELD", "BOB-ENDED", "BOB-HELD"])
         self.assertEqual(self.holders("ANN-"), 3)
         done = self.daemon.run("erase", "erased=1")
         self.assertEqual(done.returncode, 0, done.stderr)
-        self.assertRegex(done.stdout, "^removed ended drafts: 1, held drafts: 1, snapshots: 2\nerased on nodes 1, 2, 3\n")
+        self.assertRegex(done.stdout, "^removed ended drafts: 2, snapshots: 2\nerased on nodes 1, 2, 3\n")
         self.assertIn("remains: PostgreSQL", done.stdout)
-        self.assertEqual((self.kept("--held"), self.kept("--ended"), self.snapshots()), (["BOB-HELD"], ["BOB-ENDED"], ["BOB-FIRST"]))
+        self.assertEqual((self.kept(), self.snapshots()), (["BOB-HELD", "BOB-ENDED"], ["BOB-FIRST"]))
         self.assertEqual((self.holders("ANN-"), self.holders("BOB-FIRST")), (0, 3))
 
     def test_a_wrong_key_or_one_with_an_item_removes_nothing(self):
-        self.begin("refused", RULES)
+        self.begin("refused", seeded.BEHIND)
         self.daemon.end()
         self.save(1, "held")
         self.save(2, "ended")
@@ -71,13 +69,13 @@ class Erase(seeded.Case):
             done = self.daemon.run("erase", "refused=2", *arguments)
             self.assertEqual((done.returncode, done.stdout), (exit_code, ""), done.stderr)
             self.assertIn(words, done.stderr)
-        self.assertEqual((self.kept("--held"), self.kept("--ended")), (["held"], ["ended"]))
+        self.assertEqual(sorted(self.kept()), ["ended", "held"])
         self.daemon.do("erase", "--force", "refused=1")
-        self.assertEqual((self.kept("--held"), self.kept("--ended")), ([], ["ended"]))
+        self.assertEqual(self.kept(), ["ended"])
         self.assertIsNotNone(self.item(1))
 
     def test_a_key_that_no_row_gives_is_refused(self):
-        self.make("prefixed", RULES + "protect = true\nfresh = true\n")
+        self.make("prefixed", seeded.BEHIND + "protect = true\nfresh = true\n")
         self.edit_config('key = { id = "{id}" }', 'key = { id = "USER#{id}" }')
         self.start()
         self.daemon.end()
@@ -91,7 +89,7 @@ class Erase(seeded.Case):
         self.assertIn("ended drafts: 1", self.daemon.run("erase", "prefixed=USER#1").stdout)
 
     def test_a_key_with_a_sort_key_is_a_list(self):
-        self.make("sorted", RULES + "protect = true\nfresh = true\n")
+        self.make("sorted", seeded.BEHIND + "protect = true\nfresh = true\n")
         self.edit_config('key = { id = "{id}" }', 'key = { owner = "ÄNN#1", id = "{id}" }')
         self.start()
         self.daemon.end()
@@ -102,10 +100,10 @@ class Erase(seeded.Case):
         self.drain()
         self.assertIn("JSON list of its owner and its id", self.daemon.run("erase", "sorted=ÄNN#1").stderr)
         self.daemon.do("erase", 'sorted=["ÄNN#1",2]')
-        self.assertEqual(self.kept("--ended"), ["note 1"])
+        self.assertEqual(self.kept(), ["note 1"])
 
     def test_a_binary_key_is_written_in_hex(self):
-        self.make("binary_keyed", RULES + "protect = true\nfresh = true\n", rows=2)
+        self.make("binary_keyed", seeded.BEHIND + "protect = true\nfresh = true\n", rows=2)
         self.sql(r"ALTER TABLE @ ALTER id TYPE bytea USING '\x00ff'::bytea || chr(id)::bytea")
         self.start()
         self.daemon.end()
@@ -118,7 +116,7 @@ class Erase(seeded.Case):
             done = self.daemon.run("erase", f"binary_keyed={wrong}")
             self.assertEqual((done.returncode, r"write it as \x00ff" in done.stderr), (2, True), done.stderr)
         self.assertIn("ended drafts: 1,", self.daemon.run("erase", r"binary_keyed=\x00FF01").stdout)
-        self.assertEqual(self.kept("--ended"), ["note 2"])
+        self.assertEqual(self.kept(), ["note 2"])
 
 
 if __name__ == "__main__":

@@ -24,7 +24,7 @@ import callers  # noqa: E402
 
 BALLAST = 4000  # A copy reads two pages before its first pause.
 SLOWLY = ("--backfill-rows-per-second", "1")
-SEEDS = 'write_behind = { name = "name" }\nseed_drafts = true\ndelete_ends_drafts = true\n'
+SEEDS = 'write_behind = { name = "name" }\n'
 REWRITE = "ALTER TABLE $t ALTER price TYPE int USING price + 100"  # The stream brings none of these values.
 
 
@@ -202,26 +202,12 @@ class Keys(Case):
             self.assert_refused_for("over 1000 rows or items", lambda owner=owner: query(owner))
         self.assert_refused_for("no index of PostgreSQL", lambda: query(1, "$t_turned"))
 
-    @effort.only_long
-    def test_seeds_and_a_save_after_a_deletion(self) -> None:
-        self.begin(mapping(more=FRESH + SEEDS))
-        self.repair(f"DELETE FROM $t WHERE id = 2; INSERT INTO $t VALUES (6, 'seed', 6); {self.ballast()}")
-        self.assertEqual((answer(lambda: self.item(6))["name"], answer(lambda: self.item(2))), ("seed", {}))
-        self.save(2, "saved")
-        self.migrate(REWRITE)
-        self.assertEqual(answer(lambda: self.item(2))["name"], "saved")
-        self.assertIsNone(answer(self.reads(99)["Query"]))
-        self.finish()
-        self.assertEqual(answer(lambda: self.item(2))["name"], "saved")
-
     def test_absent_rows_of_a_seeded_mapping(self) -> None:
         def get(key: str) -> Any:
             return answer(lambda: self.sdk.get_item(TableName=self.name, Key={"pk": {"S": key}}, ConsistentRead=True)).get("Item")
         self.begin(mapping(more=FRESH + SEEDS).replace(KEY, 'key = { pk = "row{id}" }\n'))
         self.sql("UPDATE $t SET price = 0 WHERE id = 1")
         earlier = f"position: {self.position()} owned: ['id', 'price']"
-        self.assertIn("OK", self.project("row2", f"{earlier} gone: true"))  # Its daemon died before it removed the draft.
-        self.assertIn("name", get("row2"))
         self.repair(f"DELETE FROM $t WHERE id = 2; {self.ballast()}")
         self.assertEqual((get("row99"), get("row2")), (None, None))
         self.assertIn("TOO_OLD", self.project("row99", earlier))

@@ -161,24 +161,26 @@ class ForeignValues(seeded.Case):
         self.assert_items(*SALES)
 
     def test_a_draft_becomes_a_projected_attribute(self):
-        self.begin("undrafted", seeded.SEEDS + PROTECTED)
+        self.begin("undrafted", seeded.BEHIND + PROTECTED)
         self.update(1, "SET #v = :v", v=1)
         self.drain()
-        self.edit_config(seeded.SEEDS, "")
+        self.edit_config(seeded.BEHIND, "")
         self.wait()
         self.assert_rows_and()
 
     def test_a_draft_that_postgres_lacks_is_not_projected_over(self):
-        self.begin("refused", seeded.BEHIND, rows=1)
+        self.make("refused", seeded.BEHIND, rows=2)
+        self.sql("ALTER TABLE @ ADD CONSTRAINT many CHECK (views > 2)")
+        self.start()
         self.update(2, "SET #v = :v", v=1)
         pair.eventually("it is set aside", lambda: "1 set aside" in self.daemon.run("owed").stdout)
         self.edit_config(seeded.BEHIND, "# no drafts\n")
         self.assert_refused("1 such item, for example id=2", "check")
         self.await_stop("PostgreSQL lacks these drafts")
-        self.sql("INSERT INTO @ VALUES (2, 'row')")
+        self.sql("ALTER TABLE @ DROP CONSTRAINT many")
         self.edit_config("# no drafts\n", seeded.BEHIND)
         self.wait()
-        self.assertEqual(self.item(2), {"id": 2, "title": "row", "views": 1})
+        self.assertEqual(self.item(2), {"id": 2, "title": "first", "views": 1})
         self.update(2, "ADD #v :v", v=1)
         self.drain()
         self.edit_config(seeded.BEHIND, "")
@@ -265,7 +267,8 @@ class ForeignValues(seeded.Case):
         self.assert_rows_and()
 
     def test_seeds_would_replace_the_drafts_of_items_without_a_row(self):
-        self.make("seeding", seeded.SEEDS, rows=1)
+        self.make("seeding", seeded.BEHIND, rows=1)
+        self.daemon.add_row_ids(self.sql)
         self.fill([{"id": 1, "note": "it has a row"}])
         self.daemon.do("check")
         self.table.put_item(Item={"id": 2, "note": "it has none"})
@@ -332,7 +335,7 @@ class ForeignValues(seeded.Case):
         self.assert_refused("8 such items")
 
     def test_another_pairs_drafts_stay(self):
-        self.begin("drafted", seeded.SEEDS, rows=1)
+        self.begin("drafted", seeded.BEHIND, rows=1)
         self.daemon.end()
         self.update(1, "SET #v = :v", v=1)
         self.sql("CREATE TABLE staging (LIKE @ INCLUDING ALL); INSERT INTO staging SELECT * FROM @;"
@@ -341,7 +344,7 @@ class ForeignValues(seeded.Case):
         other.start()
         pair.eventually("the other pair runs", lambda: other.said("mapping_live"))
         with open(other.config, "a", encoding="utf-8") as file:
-            file.write('[[mapping]]\nname = "drafted"\nfrom = "staging"\nkey = { id = "{id}" }\n' + seeded.SEEDS)
+            file.write('[[mapping]]\nname = "drafted"\nfrom = "staging"\nkey = { id = "{id}" }\n' + seeded.BEHIND)
         pair.eventually("its mapping stops", lambda: other.said("mapping_stopped"))
         for options in (("--write",), ("--discard", "drafted")):
             self.assertIn("has drafts of the pair drafted", other.run("owed", *options).stderr)

@@ -201,17 +201,6 @@ class Keys(fresh_reads.Case):
             pair.eventually("both moves are committed", lambda: shop.acknowledged == 3)
             read.result()
 
-    def test_a_locked_seed_fails_only_its_key(self) -> None:
-        self.begin(fresh_reads.mapping(more=fresh_reads.FRESH + 'write_behind = { draft = "name" }\nseed_drafts = true\n'))
-        with self.paused_stream():
-            self.sql("INSERT INTO $t VALUES (6, 'seed', 6); UPDATE $t SET id = 7 WHERE id = 2")
-            lock = self.session("LOCK $t")
-        self.assert_price(1)
-        self.assert_all_fail({f"row {row}": lambda row=row: self.item(row) for row in (6, 7)})
-        lock.communicate()
-        self.assertEqual(fresh_reads.answer(lambda: self.item(6))["draft"], "seed")
-        self.assert_price(None, row=2)
-
     def test_no_answer_is_stale(self) -> None:
         self.open_shops(FLOOD)
         for shop, callers in zip(self.shops, self.callers):

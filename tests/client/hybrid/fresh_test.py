@@ -23,7 +23,7 @@ from fresh_reads import FRESH, NotFresh, answer, attempt, attempt_together, key_
 from pair import effort
 
 PLAIN = "protect = true\nfresh = false\n"
-DRAFTS = 'write_behind = { name = "name" }\nseed_drafts = true\n'
+DRAFTS = 'write_behind = { name = "name" }\n'
 JOIN = 'query = "SELECT g.id, p.price FROM public.$t g JOIN public.$t_prices p ON p.id = g.id"'
 HUGE = "repeat('x', 500000)"
 ASYNC = "SET synchronous_commit = off;"
@@ -60,13 +60,11 @@ class Reads(fresh_reads.Case):
         self.begin(mapping(more=FRESH + DRAFTS))
         with self.paused_stream():
             self.sql("INSERT INTO $t VALUES (6, 'seed', 6)")
-            lock = self.session("LOCK $t")  # The row arrives, but its seed cannot be read.
-        self.assertIsInstance(attempt(lambda: self.item(6)), NotFresh)
-        lock.communicate()
+            self.assertIsInstance(attempt(lambda: self.item(6)), NotFresh)
         self.assertEqual(answer(lambda: self.item(6))["name"], "seed")
         self.sdk.update_item(TableName=self.name, Key=key_of(6), AttributeUpdates={"name": {"Value": {"S": "saved"}}})
         self.sql("UPDATE $t SET price = 7 WHERE id = 6")
-        self.assertEqual(answer(lambda: self.item(6)), {"id": "6", "part": "row6", "name": "saved", "price": "7"})
+        self.assertEqual(pair.without_ids(answer(lambda: self.item(6))), {"id": "6", "part": "row6", "name": "saved", "price": "7"})
         pair.eventually("the draft is written", lambda: self.sql("SELECT name FROM $t WHERE id = 6") == "saved")
         self.sql("DELETE FROM $t WHERE id = 6")
         self.assertEqual(answer(lambda: self.item(6)), {})

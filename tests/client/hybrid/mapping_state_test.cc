@@ -24,8 +24,6 @@ const Mapping& MappingWithDrafts() {
       from = "notes"
       key = { id = "{id}" }
       write_behind = { draft = "draft" }
-      seed_drafts = true
-      delete_ends_drafts = true
       protect = true
       fresh = true)",
                                                  "f")
@@ -38,7 +36,12 @@ const Mapping& MappingWithDrafts() {
 ProofPtr ProofAfter(int migrations) {
   static std::map<int, ProofPtr> proofs;
   if (const auto known = proofs.find(migrations); known != proofs.end()) return known->second;
-  const Relation notes{7, "public", "notes", 'd', {{"id", 20, -1, true}, {"draft", 25}}};
+  const Relation notes{
+      7,
+      "public",
+      "notes",
+      'd',
+      {{"id", 20, -1, true}, {"draft", 25}, {"row_id", 2950}, {"draft_version", 20}}};
   Proof proof{.rules = Bind(MappingWithDrafts(), notes, TypeTable()).value(), .uses = {TableUse()}};
   proof.source.rows.relation = notes;
   Family& family = proof.catalogue.families.emplace_back();
@@ -115,9 +118,9 @@ class MappingModel {
   MappingState::Stream Facts() const {
     return {.generation = 1,
             .looked_at = looked_at_,
+            .looked_us = static_cast<int64_t>(log_),
             .is_empty = [](const Family::Member&) { return false; },
-            .has_items = [](const Mapping&) { return true; },
-            .has_served = [](const Mapping&, Lsn) { return true; }};
+            .has_items = [](const Mapping&) { return true; }};
   }
 
   // As Records, as far as the checks need it.
@@ -128,8 +131,6 @@ class MappingModel {
     if (kind == kWantSweep) {
       saved_.sweep = std::max(saved_.sweep, record.sweep);
       saved_.whole = false;
-    } else if (kind == kSaveTruncatedUntil) {
-      saved_.truncated_until = record.truncated_until;
     } else if (replaces) {
       record.run = std::to_string(++log_);
       record.state =
@@ -152,7 +153,6 @@ class MappingModel {
   }
 
   bool Take(Step step) {
-    if (step.kind == Step::Kind::kBegin && step.LacksGapEnd()) step.record.gap.end = ++log_;
     if (step.kind != Step::Kind::kNone && !Save(step.kind, step.record)) return false;
     state_.Took(std::move(step));
     return true;
@@ -171,6 +171,7 @@ class MappingModel {
     missed_key_ = std::max(missed_key_, unseen_);
     api::Table table;
     table.set_space(space_);
+    table.mutable_write_behind()->set_row_ids(true);
     table.set_fresh_pair(state_.mapping().FreshPair());
     if (!saved_.run.empty()) state_.OnRecord(saved_);
     state_.OnListed(&table);
@@ -183,7 +184,6 @@ class MappingModel {
       state_.EndPreparing(&table);
       Take(state_.Judge(Facts(), nullptr));
     }
-    state_.NoteCleanLook(Facts(), static_cast<uint32_t>(log_));
   }
 
   bool AskForCopy() {
@@ -200,7 +200,7 @@ class MappingModel {
     const bool skips = !state_.Follows(at);
     Step step;
     if (event == 't') step = state_.OnTruncate(Facts(), {1, at, 2});
-    if (event == 'x') step = state_.OnMissedRow(Facts(), at);
+    if (event == 'x') step = state_.OnMissedRows(Facts(), "lost", at);
     if (event == 'd' && !state_.SkipsRows(at)) step = state_.CopyAgain(Facts(), "late", at);
     const bool misses_key = event == 'x' || (event == 'r' && skips && !state_.TakesKeys());
     if (!Take(std::move(step))) return Restart(), true;
@@ -239,9 +239,8 @@ class MappingModel {
     if (!job_) return false;
     std::optional<Step> step = state_.OnFinish(*job_);
     if (!step || !Take(*std::move(step))) return Drop(MappingState::JobEnd::kFailed), true;
-    if (missed_key_ > copied_ && missed_key_ < job_->begun && !job_->seeded.empty()) {
-      EXPECT_TRUE(job_->doubts_drafts) << "a new row keeps the drafts of a deleted one";
-      EXPECT_GT(job_->gap.end, missed_key_);
+    if (missed_key_ > copied_ && missed_key_ < job_->begun) {
+      EXPECT_FALSE(job_->drafts.adopts) << "a new row keeps the drafts of a deleted one";
     }
     copied_ = std::max(copied_, job_->begun);
     swept_ = std::max(swept_, job_->sweep.value_or(Position()).commit);
@@ -254,7 +253,7 @@ class MappingModel {
   }
 
   Waits CheckReport() {
-    const MappingState::Report report = state_.MakeReport(Facts(), now_, ++last_number_);
+    const MappingState::Report report = state_.MakeReport(now_, ++last_number_);
     if (report.waits == Waits::kPass) {
       EXPECT_GT(copied_, lacks_) << "waits pass, but the items lack a commit";
       EXPECT_GE(swept_, truncated_) << "waits pass, but truncated rows have items";

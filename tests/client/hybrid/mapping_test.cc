@@ -397,14 +397,18 @@ TEST(Mapping, FromTheWireToTheItem) {
 
 TEST(Mapping, OwnsTheMarkAndNeverADraft) {
   const std::string key = "key = { id = '{id}' }\n";
-  BoundMapping bound = BindTo(key + "write_behind = { draft = 'note' }\nexists = 'stored'");
+  Relation orders = Orders();
+  orders.columns.push_back({"row_id", 2950});
+  orders.columns.push_back({"draft_version", 20});
+  BoundMapping bound = BindTo(key + "write_behind = { draft = 'note' }\nexists = 'stored'", orders);
   bound.Retire({"draft"});
   EXPECT_THAT(bound.owned(), ElementsAre("expires_at", "region", "stored", "total"));
-  const Row row = {Datum::Of("1"), {}, {}, Datum::Of("text"), {}};
+  const Row row = {Datum::Of("1"), {}, {}, Datum::Of("text"), {}, Datum::Of("an id"),
+                   Datum::Of("0")};
   EXPECT_EQ(bound.Projections(Insert(row), kPosition)->front().values,
             MakeItem({{"stored", true}}));
 
-  EXPECT_THAT(BindError(key + "write_behind = { total = 'note' }"),
+  EXPECT_THAT(BindError(key + "write_behind = { total = 'note' }", orders),
               HasSubstr("write_behind has an attribute \"total\""));
   EXPECT_THAT(BindError(key + "exists = 'note'"), HasSubstr("exists sets an attribute \"note\""));
   EXPECT_THAT(BindError(key + "row_version = 'total'"), HasSubstr("must be an integer column"));

@@ -41,6 +41,7 @@ class ModesTest(unittest.TestCase):
         self.mappings = ('[[mapping]]\nname = "@"\nfrom = "public.@"\nkey = { id = "{id}" }\nprotect = false\n' + more).replace("@", name)
         self.daemon = self.world.daemon(name, self.mappings)
         self.addCleanup(self.world.end_daemons)
+        self.daemon.add_row_ids(self.sql)
         self.daemon.start()
         self.db = both_stores.dynamodb(self.world.fastpath)
         self.table, self.state = self.db.Table(name), self.db.Table("fastpath_pair")
@@ -288,7 +289,6 @@ class ModesTest(unittest.TestCase):
             for write in ("INSERT INTO % VALUES (3)", "DELETE FROM %", "TRUNCATE %", "UPDATE % SET id = -id", "UPDATE % SET n = NULL",
                           """UPDATE % SET "it's $1" = '[]'"""):
                 self.assertEqual(self.psql(write.replace("%", table)), "55000", write)
-        self.assertEqual(self.psql("SELECT fastpath_pair.claim('@', '{1}', 1) \\; UPDATE @ SET draft = 'published'"), "55000")
         self.assertIsNone(self.psql("UPDATE @ SET own = 'unmapped'"))
 
         self.set(3, "n", "no number")
@@ -296,7 +296,7 @@ class ModesTest(unittest.TestCase):
         self.assertIsNone(self.set(3, "n", decimal.Decimal("1.26")))
         self.refuses("id=3 n: PostgreSQL has 1.3, Fastpath has 1.26", "mode", "@", "postgres", *AT_ONCE)
         self.mode("postgres", "--accept-differences")
-        self.assertEqual(self.item(3), {"id": 3, "n": decimal.Decimal("1.3"), "row": True})
+        self.assertEqual(pair.without_ids(self.item(3)), {"id": 3, "n": decimal.Decimal("1.3"), "row": True})
         self.assertEqual(self.set(3, "n", 5), "ValidationException")
         self.assertEqual(self.daemon.end(), 0)
         self.daemon.do("drop")

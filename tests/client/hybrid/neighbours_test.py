@@ -8,7 +8,9 @@ import drafts
 import pair
 import served
 
-SEEDS = 'write_behind = { name = "name" }\nseed_drafts = true'
+DRAFTS = 'write_behind = { name = "name" }'
+# The daemon has to read such a row again, so a lock on its table holds the mapping up.
+REREAD = "SET fastpath.migration = on; UPDATE {} SET name = repeat('x', 2000) WHERE id = 1;".format
 CARDS = "SELECT g.id, g.price, a.name FROM public.$t g JOIN public.$t_accounts a ON a.id = g.id"
 # The function and the trigger take as long as a session holds the gate, whatever their lock_timeout is.
 GATE = """CREATE OR REPLACE FUNCTION public.gated(n int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS
@@ -53,7 +55,7 @@ class Neighbours(served.Case):
     def test_slow_write_behind_waits_alone(self):
         self.goods()
         self.sql(GATE + "CREATE TRIGGER gate BEFORE UPDATE ON $t FOR EACH ROW EXECUTE FUNCTION gate()")
-        self.beside(served.mapping("$t", more=SEEDS), served.mapping("$t_near", more=SEEDS))
+        self.beside(served.mapping("$t", more=DRAFTS), served.mapping("$t_near", more=DRAFTS))
         gate, sdk = self.session(HOLD_GATE), drafts.sdk(self.world)
         drafts.autosave(sdk, self.name, 1, name="late")
         self.await_gate()
@@ -69,8 +71,8 @@ class Neighbours(served.Case):
             self.sql(f"CREATE TRIGGER gate BEFORE UPDATE ON $t_{i} FOR EACH ROW EXECUTE FUNCTION gate()")
         self.goods()
         stuck = "SELECT g.id, g.name, public.gated(g.price) AS price FROM public.$t g"
-        self.beside("".join(query(f"$t_q{i}", stuck) + served.mapping(f"$t_{i}", more=SEEDS) for i in range(6))
-                    + served.mapping("$t", more=SEEDS))
+        self.beside("".join(query(f"$t_q{i}", stuck) + served.mapping(f"$t_{i}", more=DRAFTS) for i in range(6))
+                    + served.mapping("$t", more=DRAFTS))
         self.await_all()
         gate, sdk = self.session(HOLD_GATE), drafts.sdk(self.world)
         self.sql("UPDATE $t SET price = 77")
@@ -130,10 +132,11 @@ class Neighbours(served.Case):
     def test_a_tenants_sweep_waits_alone(self):
         for i in range(8):
             self.goods(table=f"$t_{i}")
-        self.configure("".join(tenant(i, f"public.$t_{i}") + SEEDS + "\n" for i in range(8)))
+        self.configure("".join(tenant(i, f"public.$t_{i}") + DRAFTS + "\n" for i in range(8)))
         self.daemon.start("--parallel-copies", "1")
         self.await_all()
-        lock = self.behind_the_daemons_back("TRUNCATE " + ", ".join(f"$t_{i}" for i in range(8)), "LOCK $t_2, $t_4")
+        lock = self.behind_the_daemons_back(REREAD("$t_2") + REREAD("$t_4") + "TRUNCATE " + ", ".join(f"$t_{i}" for i in range(8)),
+                                            "LOCK $t_2, $t_4")
         self.assertEqual([self.wait(f"t{i}") for i in (0, 1, 3, 5, 6, 7)], [200] * 6)
         self.assertEqual((len(self.world.fastpath.items(self.name)), self.ask("t2", 100)), (10, 504))
         lock.communicate()
@@ -188,23 +191,25 @@ class Neighbours(served.Case):
         self.assert_equal(rows=f"({CARDS})")
         self.assertEqual(self.state()["copy"], copy)
 
-    def test_locked_seeds_wait_alone(self):
+    def test_a_locked_reread_waits_alone(self):
         self.goods()
-        self.beside(served.mapping("$t", more=SEEDS), served.mapping("$t_near", more=SEEDS))
-        lock = self.behind_the_daemons_back("INSERT INTO $t SELECT i, 'new', 0 FROM generate_series(6, 2500) i", "LOCK $t")
+        self.beside(served.mapping("$t", more=DRAFTS), served.mapping("$t_near", more=DRAFTS))
+        lock = self.behind_the_daemons_back(REREAD("$t"), "LOCK $t")
         self.assert_neighbour_goes_on()
         self.assertEqual(self.ask(timeout_ms=100), 504)
-        pair.eventually("status tells why", lambda: "lock" in str(self.state()["last_error"]).replace(self.name, ""))
+        pair.eventually("status shows the lag", lambda: (self.state()["lag_ms"] or 0) > 500)
         lock.communicate()
         self.assert_equal()
 
     def test_an_overflow_is_copied_again(self):
         self.goods()
-        self.beside(served.mapping("$t", more=SEEDS + "\natomic = true\ndelete_ends_drafts = true"))
+        self.beside(served.mapping("$t", more=DRAFTS + "\natomic = true"))
         self.assertTrue(self.state()["atomic"])
-        lock = self.behind_the_daemons_back("""INSERT INTO $t VALUES (6, 'new', 0);
+        lock = self.behind_the_daemons_back(REREAD("$t") + """
+            INSERT INTO $t VALUES (6, 'new', 0);
             DO $$ BEGIN FOR i IN 1..900 LOOP
-                INSERT INTO $t SELECT 1000 * i + n, 'brief', 0 FROM generate_series(1, 30) n; COMMIT;
+                INSERT INTO $t SELECT 1000 * i + n, 'brief', 0 FROM generate_series(1, 30) n;
+                UPDATE $t SET price = i WHERE id = 1; COMMIT;
                 DELETE FROM $t WHERE id > 6; COMMIT;
                 IF i = 20 THEN DELETE FROM $t WHERE id = 2; UPDATE $t SET price = 77; COMMIT; END IF;
                 IF i = 30 THEN INSERT INTO $t VALUES (2, 'of another user', 0); DELETE FROM $t WHERE id = 3; COMMIT; END IF;
@@ -223,7 +228,7 @@ class Neighbours(served.Case):
 
     def test_a_lost_slot_ends_old_drafts(self):
         self.goods()
-        self.follow(served.mapping("$t", more=SEEDS + "\ndelete_ends_drafts = true"))
+        self.follow(served.mapping("$t", more=DRAFTS))
         self.world.end_daemons()
         self.addCleanup(self.daemon.kill)
         self.sql("DELETE FROM $t WHERE id < 3; INSERT INTO $t VALUES (1, 'of another user'), (2, NULL); ALTER TABLE $t DROP price")
@@ -266,7 +271,7 @@ class Neighbours(served.Case):
 
     def test_the_pair_spends_no_budget(self):
         self.goods(rows=500)
-        self.follow(served.mapping("$t", more=SEEDS))
+        self.follow(served.mapping("$t", more=DRAFTS))
         for table in (self.name, "fastpath_pair"):
             self.world.fastpath.do("table", "update", table, "--read-units", "1", "--write-units", "1", "--enforce", "on")
             self.addCleanup(self.world.fastpath.do, "table", "update", table, "--enforce", "off")

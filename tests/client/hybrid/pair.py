@@ -30,6 +30,7 @@ from node import ROOT, Cluster, free_ports  # noqa: E402
 BIN = pathlib.Path(os.environ.get("FASTPATH_BIN", ROOT / ".build/release/bin"))
 PG_BIN = pathlib.Path(subprocess.check_output(  # Set FASTPATH_PG_BIN to test another version.
     ["bash", "-c", 'source "$0" && postgres_bin', ROOT / "cluster/lib.sh"], text=True).rstrip("\n"))
+ID_COLUMNS = "row_id uuid NOT NULL DEFAULT gen_random_uuid(), draft_version bigint NOT NULL DEFAULT 0"
 PATIENCE_S = int(os.environ.get("FASTPATH_PATIENCE_S", "120"))  # Time limit for each expected event. Tests do not measure speed.
 
 eventually = functools.partial(support.eventually, timeout_s=PATIENCE_S, interval_s=0.1)
@@ -124,9 +125,15 @@ def turned_off(rules, *settings):
     return "".join(f"{name} = false\n" for name in settings if f"{name} =" not in rules)
 
 
+def without_ids(item):
+    """The row or item without its id and its drafts' version, which hybrid_random compares."""
+    ids = ("row_id", "draft_version", "fastpath_row", "fastpath_saved")
+    return {name: value for name, value in item.items() if name not in ids} if isinstance(item, dict) else item
+
+
 def normal(items):
-    """A sorted text form, in which equal tables are equal."""
-    return sorted(json.dumps(_plain(item), sort_keys=True) for item in items)
+    """A sorted text form, in which equal tables are equal. It leaves out the row ids."""
+    return sorted(json.dumps(_plain(without_ids(item)), sort_keys=True) for item in items)
 
 
 def _plain(value):
@@ -264,6 +271,11 @@ class Daemon:
         done = self.run(*arguments)
         if done.returncode != 0:
             raise AssertionError(f"{arguments}\n{done.stderr}")
+
+    def add_row_ids(self, sql):
+        """Gives `sql` the migration for the tables with drafts that lack their two columns."""
+        if re.search(r"(?m)^write_behind", self.config.read_text(encoding="utf-8")):
+            sql(self.run("row-ids").stdout.replace("ADD COLUMN", "ADD COLUMN IF NOT EXISTS"))
 
     def signal(self, number):
         self.process.send_signal(number)

@@ -222,6 +222,23 @@ TEST(PairConfig, MappingsDoNotContradictEachOther) {
               HasSubstr("another ttl attribute than"));
 }
 
+TEST(PairConfig, TwoMappingsOfATableShareNoColumnForTheirDrafts) {
+  const std::string file = std::string(kHead) + R"([[mapping]]
+name = "one"
+from = "a"
+key = { id = "{id}" }
+write_behind = { body = "body" }
+[[mapping]]
+name = "two"
+from = "a"
+key = { id = "{id}" }
+write_behind = { views = "views" }
+draft_version = "second_version"
+)";
+  EXPECT_THAT(ConfigError(file), HasSubstr("both need the column \"row_id\""));
+  EXPECT_EQ(Parse(file + "row_id = \"second_id\"\n").mappings.size(), 2u);
+}
+
 TEST(PairConfig, AConstantMustFitItsPartOfTheKey) {
   const auto error = [](const std::string& sort) {
     return ErrorOfLine("key = { PK = 'USER#{id}', SK = " + sort + " }");
@@ -293,19 +310,17 @@ TEST(PairConfig, ANameFlowsOneWay) {
 std::string SettingsAfter(const std::string& lines) {
   const Mapping mapping = Parse(kWhole + lines).mappings.at(1);
   std::string on;
-  for (const bool flag : {mapping.protect, mapping.fresh, mapping.seed_drafts,
-                          mapping.delete_ends_drafts, mapping.leave_secrets.value_or(true)})
+  for (const bool flag : {mapping.protect, mapping.fresh, mapping.leave_secrets.value_or(true)})
     on += flag ? '1' : '0';
   return on;
 }
 
 TEST(PairConfig, SafeSettingsAreOnUnlessTheFileChoosesOtherwise) {
-  EXPECT_EQ(SettingsAfter(""), "11111");
-  EXPECT_EQ(SettingsAfter("protect = false"), "00111");
-  EXPECT_EQ(SettingsAfter("fresh = false"), "10111");
-  EXPECT_EQ(SettingsAfter("shared_table = true"), "10111");
-  EXPECT_EQ(SettingsAfter("seed_drafts = false"), "11001");
-  EXPECT_EQ(SettingsAfter("delete_ends_drafts = false\nleave_secrets = false"), "11100");
+  EXPECT_EQ(SettingsAfter(""), "111");
+  EXPECT_EQ(SettingsAfter("protect = false"), "001");
+  EXPECT_EQ(SettingsAfter("fresh = false"), "101");
+  EXPECT_EQ(SettingsAfter("shared_table = true"), "101");
+  EXPECT_EQ(SettingsAfter("leave_secrets = false"), "110");
 }
 
 TEST(PairConfig, FreshNeedsProtectionInAllMappingsOfItsTable) {
@@ -337,10 +352,8 @@ TEST(PairConfig, WrongKeysOfAnEntity) {
   EXPECT_THAT(ErrorOfLine("exists = 'id'"), HasSubstr("`exists` and `key` both have"));
   EXPECT_THAT(ErrorOfLine("exists = ''"), HasSubstr("a name has 1 to"));
   EXPECT_THAT(ErrorOfLine("ttl = { attribute = 'id' }"), HasSubstr("`ttl` and `key` both have"));
-  EXPECT_THAT(ErrorOfLine("delete_ends_drafts = true\nseed_drafts = false"),
-              HasSubstr("needs seed_drafts"));
-  EXPECT_THAT(ErrorOfLine("write_behind = { d = 'd' }\nkeys_reused = true\nseed_drafts = false"),
-              HasSubstr("keys_reused = true needs delete_ends_drafts"));
+  EXPECT_THAT(ErrorOfLine("seed_drafts = false"), HasSubstr("remove this line"));
+  EXPECT_THAT(ErrorOfLine("delete_ends_drafts = false"), HasSubstr("remove this line"));
   EXPECT_THAT(ErrorOfLine("write_every_ms = 0"), HasSubstr("7:18: a whole number from 10 to"));
   EXPECT_THAT(ErrorOfLine("owed_limit_bytes = -1"), HasSubstr("a whole number from 1 to"));
   EXPECT_THAT(ErrorOfLine("cache = { fast_ms = 9, slow_ms = 8 }"), HasSubstr("must not exceed"));

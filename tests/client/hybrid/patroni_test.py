@@ -13,7 +13,7 @@ import pair
 import patroni
 import served
 
-DRAFTS = 'write_behind = { name = "name" }\nseed_drafts = true\ndelete_ends_drafts = true\n'
+DRAFTS = 'write_behind = { name = "name" }\n'
 ROWS = 3000  # Each save has its own row, so that a later one cannot hide its loss.
 COPIES = "all_rows_are_copied_again"
 

@@ -38,7 +38,6 @@ std::vector<Wire> OneOfEach() {
       Wire('U').Int(16384).Byte('K').Short(1).Value("6").Byte('N').Short(1).Value("7"),
       Wire('D').Int(16384).Byte('O').Short(1).Value("7"),
       Wire('T').Int(2).Byte(3).Int(16384).Int(16390),
-      Wire('M').Byte(1).Long(8).Text("p").Int(3).Raw(std::string("a\0b", 3)),
   };
 }
 
@@ -112,15 +111,9 @@ TEST(PgOutput, ADeleteHasOnlyItsOldRow) {
   }
 }
 
-TEST(PgOutput, TruncatesAndNotes) {
+TEST(PgOutput, Truncates) {
   EXPECT_EQ(Decode<Truncate>(Wire('T').Int(2).Byte(3).Int(16384).Int(16390)).relations,
             (std::vector<uint32_t>{16384, 16390}));
-  const auto note =
-      Decode<Note>(Wire('M').Byte(1).Long(8).Text("p").Int(3).Raw(std::string("a\0b", 3)));
-  EXPECT_TRUE(note.transactional);
-  EXPECT_EQ(note.at, 8u);
-  EXPECT_EQ(note.prefix, "p");
-  EXPECT_EQ(note.content, std::string("a\0b", 3));
 }
 
 TEST(PgOutput, NothingMayBeMissingOrFollow) {

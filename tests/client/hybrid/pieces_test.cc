@@ -74,6 +74,18 @@ TEST(Fold, WhatBothLeftOutStaysSo) {
   EXPECT_THAT(newer.left_out, ElementsAre("b"));
 }
 
+TEST(Fold, TheFirstOfTwoDeletionsSaysHowTheDraftsEnd) {
+  for (const bool by_copy : {false, true}) {
+    client::Projection first = Change({});
+    first.gone = true;
+    first.drafts.emplace().copy = by_copy;
+    client::Projection second = first;
+    second.drafts->copy = !by_copy;
+    EXPECT_TRUE(Fold(first, second));
+    EXPECT_EQ(second.drafts->copy, by_copy);
+  }
+}
+
 // A row that moved to the key of a deleted one brought its own b, which the item does not have.
 TEST(Fold, ADeletedRowGivesNothingToTheNextOfItsKey) {
   client::Projection gone = Change({});

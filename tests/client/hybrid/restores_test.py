@@ -6,7 +6,7 @@ import drafts
 import pair
 import seeded
 
-PROTECTED = seeded.SEEDS + "protect = true\n"
+PROTECTED = seeded.BEHIND + "protect = true\n"
 NEIGHBOUR = '[[mapping]]\nname = "neighbour"\nfrom = "recovered"\nkey = { id = "{id}" }\natomic = true\n'
 MINE = {"id": 99, "mine": "a program's item"}
 LIKE_A_ROW = {"id": 98, "title": "a program's item"}
@@ -186,6 +186,7 @@ class Restores(seeded.Case):
         self.make("unknown", PROTECTED)
         self.fastpath("table", "create", "@", "--partition-key", "id:N")
         self.table.put_item(Item=LIKE_A_ROW | {"note": "a draft"})
+        self.daemon.add_row_ids(self.sql)
         self.daemon.do("allow-overwrite", self.name)
         self.start()
         pair.eventually("the daemon reports it", lambda: self.daemon.said("rows_differ"))

@@ -36,6 +36,7 @@ class RoleSettings(fresh_reads.Case):
 
     def init(self, daemon, port=None, more=""):
         daemon.init(self.url(self.name), self.name, self.name, f"127.0.0.1:{self.world.fastpath.port}", port, self.named(more))
+        daemon.add_row_ids(self.server.run)
 
     def test_a_copy_gives_way_under_another_role(self):
         self.prepare(rows=2500)

@@ -1,5 +1,7 @@
 """Drafts under the safe settings: no secret in a reason, no draft in another row, none lost to a dump or to SQL."""
 
+import contextlib
+import decimal
 import json
 import subprocess
 
@@ -8,7 +10,7 @@ import drafts
 import pair
 import seeded
 
-SAFE = seeded.SEEDS + "delete_ends_drafts = true\nprotect = true\nfresh = true\nleave_secrets = true\n"
+SAFE = seeded.BEHIND
 SECRET = "s3cr3t"
 REFUSED = "55000"
 
@@ -79,49 +81,6 @@ class Reasons(Case):
         self.assert_no_secret()
 
 
-class LateSaves(Case):
-    def test_a_save_after_a_delete_is_held_and_one_before_the_first_insert_arrives(self):
-        self.begin("late", SAFE, rows=4)
-        self.sql("DELETE FROM @ WHERE id < 4")
-        self.wait()
-        self.save(1, note="set aside")
-        self.save(5, note="early")
-        self.assertEqual(sorted(self.listed("--wait")), [1, 5])
-        self.daemon.do("backfill", self.name)  # Its sweep makes Fastpath forget the deletions.
-        pair.eventually("the copy ends", lambda: self.daemon.count("mapping_live") == 2)
-        self.daemon.end()
-        self.save(2, note="unseen")
-        self.sql("INSERT INTO @ (id, note) SELECT n, 'new' FROM unnest('{1, 2, 3, 5}'::int[]) n")
-        self.daemon.run("owed", "--write")
-        self.start()
-        self.assertEqual(self.columns(), ["new", "new", "new", "-", "early"])
-        self.assertEqual(self.notes(), {1: "new", 2: "new", 3: "new", 4: None, 5: "early"})
-        self.assertEqual(self.kept("--held"), {1: "set aside", 2: "unseen"})
-        for key in (1, 2, 3):
-            self.save(key, note="own")
-        self.assertEqual(self.columns(), ["own", "own", "own", "-", "early"])
-
-    def test_other_ways_to_lose_a_row_and_to_get_the_next(self):
-        self.begin("ways", SAFE, rows=3)
-        self.sql("UPDATE @ SET id = 9 WHERE id = 1")
-        self.wait()
-        self.save(1, note="moved")
-        self.sql("UPDATE @ SET id = 1 WHERE id = 9")
-        self.assertEqual(self.columns(), ["-", "-", "-"])
-        self.sql("TRUNCATE @")
-        self.wait()
-        self.save(2, note="truncated")
-        self.sql("INSERT INTO @ (id, note) VALUES (2, 'new')")
-        self.assertEqual(self.columns(), ["new"])
-        self.daemon.end()
-        self.daemon.do("drop", "--slot-only")
-        self.save(3, note="blind")
-        self.sql("INSERT INTO @ (id, note) VALUES (3, 'new')")
-        self.start()
-        self.assertEqual(self.columns(), ["new", "new"])
-        self.assertEqual(self.kept("--held"), {1: "moved", 2: "truncated", 3: "blind"})
-
-
 class InDatabase(Case):
     """Each test has a database of its own."""
 
@@ -138,7 +97,6 @@ class InDatabase(Case):
         self.edit_config("dbname=postgres", f"dbname={name}")
         self.sql("UPDATE @ SET note = 'seed'")
         self.start()
-        pair.eventually("the pair has all its tables", lambda: self.sql("SELECT to_regclass('fastpath_pair.ended')"))
         self.dump = self.world.folder / f"{name}.dump"
         self.tool("pg_dump", "-Fc", "-f", self.dump, *options, name)
         self.sql("UPDATE @ SET title = 'second' WHERE id = 2; INSERT INTO @ (id) VALUES (3), (4)")
@@ -155,93 +113,35 @@ class InDatabase(Case):
 
 
 class Dumps(InDatabase):
-    def assert_autosaves_stay(self):
-        """The next customer gets an id that the dump does not have."""
+    def test_restored_columns_get_todays_drafts(self):
+        self.dump_and_save("restored", "--table", "restored")
+        self.daemon.end()
+        self.tool("pg_restore", "--clean", "--if-exists", "-d", self.name, self.dump)
         self.sql("INSERT INTO @ (id, note) VALUES (3, 'next')")
         self.start()
-        self.assertEqual(self.notes(), {1: "today 1", 2: "today 2", 3: "next"})
+        self.assertEqual(self.columns(), ["today", "1", "today", "2", "next"])
         self.assertEqual(self.kept("--ended"), {3: "today 3", 4: "today 4"})
 
-    def test_restoring_over_the_database(self):
-        self.dump_and_save("cleaned")
-        self.daemon.end()
-        self.tool("pg_restore", "--clean", "--if-exists", "-d", self.name, self.dump)
-        self.assert_autosaves_stay()
+    def test_a_dump_of_the_table_alone_restores_anywhere(self):
+        self.dump_and_save("single", "--table", "single")
+        self.tool("createdb", "empty")
+        with contextlib.suppress(subprocess.CalledProcessError):  # The trigger's function is not in the dump.
+            self.tool("pg_restore", "-d", "empty", self.dump)
+        self.assertEqual(self.sql("\\connect empty\nINSERT INTO @ (id) VALUES (9); SELECT count(DISTINCT row_id) FROM @"), "3")
 
-    def test_restoring_into_a_new_database_in_one_transaction(self):
-        self.dump_and_save("dropped")
-        self.recreate_database()
-        self.tool("pg_restore", "--single-transaction", "-d", self.name, self.dump)
-        self.assert_autosaves_stay()
-
-    def test_restoring_one_table_keeps_the_drafts_of_unchanged_rows(self):
-        self.dump_and_save("alone", "--table", "alone")
-        self.tool("pg_restore", "--clean", "--no-owner", "--section", "pre-data", "--section", "data", "-d", self.name, self.dump)
-        pair.eventually("the mapping stops", lambda: self.daemon.said("mapping_stopped"))
-        self.sql("ALTER TABLE @ ADD PRIMARY KEY (id)")
-        self.assertEqual(self.notes(), {1: "today 1", 2: "seed"})
-        self.assertEqual(self.kept("--ended")[2], "today 2")
-
-    def test_a_restored_row_gets_no_draft_of_a_later_row_with_its_key(self):
-        self.dump_and_save("older")
-        self.sql("INSERT INTO @ (id, note) VALUES (5, 'seed'), (6, 'seed'), (7, 'seed'); DELETE FROM @ WHERE id = 7")
-        self.wait()
-        self.sql("INSERT INTO @ (id, note) VALUES (7, 'before the dump')")
-        self.wait()
-        self.save(7, note="yesterday")
-        self.drain()
-        self.tool("pg_dump", "-Fc", "-f", self.dump, self.name)
-        self.sql("DELETE FROM @ WHERE id = 5")
-        self.wait()
-        self.sql("BEGIN; DELETE FROM @ WHERE id = 6; INSERT INTO @ (id) VALUES (5), (6); COMMIT")
-        self.wait()
-        for key in (5, 6, 7):
-            self.save(key, note="private")
-        self.drain()
-        self.daemon.end()
-        self.tool("pg_restore", "--clean", "--if-exists", "-d", self.name, self.dump)
-        self.start()
-        self.assertEqual([self.notes()[key] for key in (5, 6, 7)], ["seed", "seed", "private"])
-        self.assertEqual(self.kept("--ended"), {5: "private", 6: "private"})
-
-    def test_restoring_only_data_lists_the_saves_that_it_ends(self):
-        self.dump_and_save("reloaded", "--data-only", "--table", "reloaded")
-        for awaited in (False, True):
-            self.save(1, note=f"awaited {awaited}")
-            self.drain()
-            if not awaited:
-                self.daemon.end()
-            self.sql("TRUNCATE @")
-            if awaited:
-                self.wait()
-            self.tool("pg_restore", "-d", self.name, self.dump)
-            if not awaited:
-                self.start()
-            self.assertEqual(self.notes(), {1: "seed", 2: "seed"})
-            self.assertEqual([self.kept("--ended").get(key) for key in (1, 3)], [f"awaited {awaited}", "today 3"])
-
-    def test_the_triggers_let_dumps_restore(self):
-        self.dump_and_save("partly", "--schema", "public")
-        self.tool("createdb", "staging")
-        self.tool("pg_restore", "--clean", "--if-exists", "--single-transaction", "-d", "staging", self.dump)
-        self.daemon.end()
-        self.sql("DROP TABLE fastpath_pair.versions, fastpath_pair.ended; DROP FUNCTION fastpath_pair.claim;"
-                 "DROP SCHEMA fastpath_pair")  # As --clean does with a dump from before the triggers.
-
-    def test_a_table_with_other_rows_is_no_restore(self):
-        self.dump_and_save("reset")
-        table = "CREATE TABLE {0} (id int {1}, title text, views numeric, note text); INSERT INTO {0} (id, note) VALUES (1, 'other');"
-        for sql in ("DROP TABLE @;" + table.format("@", "PRIMARY KEY"),
-                    "BEGIN; DROP TABLE @;" + table.format("@", "PRIMARY KEY") + "COMMIT",
-                    "DROP TABLE @;" + table.format("@", "") + "ALTER TABLE @ ADD PRIMARY KEY (id)",
-                    "BEGIN; DROP TABLE @;" + table.format("@", "") + "ALTER TABLE @ ADD PRIMARY KEY (id); COMMIT",
-                    table.format("next", "") + "ALTER TABLE next ADD PRIMARY KEY (id); DROP TABLE @; ALTER TABLE next RENAME TO @"):
-            self.save(1, note="private")
-            self.drain()
-            self.daemon.end()
-            self.sql(sql)
-            self.start()
-            self.assertEqual(self.notes(), {1: "other"}, sql)
+    def test_the_triggers_of_modes_let_a_table_restore_too(self):
+        self.dump_and_save("moved")
+        for target, command in (("paused", ("read-only", "on")), ("led", ("mode", "moved", "fastpath", "--compared-reads", "0"))):
+            self.daemon.do(*command)
+            with self.assertRaises(subprocess.CalledProcessError):
+                self.tool("psql", "-c", "DELETE FROM moved", self.name)
+            self.tool("pg_dump", "-Fc", "-f", self.dump, "--table", self.name, self.name)
+            parts = subprocess.check_output([pair.PG_BIN / "pg_restore", "--list", self.dump], text=True).splitlines()
+            wanted = self.dump.with_suffix(".list")
+            wanted.write_text("\n".join(part for part in parts if "zz_fastpath_drafts_" not in part), encoding="utf-8")
+            self.tool("createdb", target)
+            self.tool("pg_restore", "--single-transaction", "--use-list", wanted, "-d", target, self.dump)
+            self.daemon.do("read-only", "off")
 
 
 class Migrations(Case):
@@ -251,15 +151,52 @@ class Migrations(Case):
         self.drain()
         self.assertEqual((self.item(1)["views"], self.sql("SELECT views FROM @ WHERE id = 1")), (views, str(views)))
 
-    def test_a_rewritten_column_seeds_its_draft_again(self):
-        self.begin("rewritten", SAFE, rows=1)
+    def test_a_rewritten_column_replaces_its_draft(self):
+        self.begin("rewritten", SAFE, rows=2)
         self.sql("ALTER TABLE @ ALTER views TYPE bigint USING views * 100")
         self.assert_stays(500000)
-        self.assertEqual(self.listed("--ended")[1]["values"], {"views": {"N": "5000"}})
         self.daemon.end()
-        self.sql("ALTER TABLE @ ADD next int; UPDATE @ SET next = 7; ALTER TABLE @ DROP views; ALTER TABLE @ RENAME next TO views")
+        self.save(1, views=1)
+        self.sql("ALTER TABLE @ ALTER views TYPE numeric USING 7, ALTER row_id TYPE uuid USING gen_random_uuid()")
         self.start()
         self.assert_stays(7)
+        self.assertEqual(self.listed("--ended")[1]["values"]["views"], {"N": "1"})
+
+    def test_the_action_of_a_foreign_key_reaches_the_draft(self):
+        self.make("cascaded", SAFE, rows=2)
+        self.sql("CREATE TABLE @_to (n numeric PRIMARY KEY); INSERT INTO @_to VALUES (5000);"
+                 "ALTER TABLE @ ADD FOREIGN KEY (views) REFERENCES @_to ON UPDATE CASCADE")
+        self.start()
+        self.sql("RESET fastpath.migration; UPDATE @_to SET n = 6")
+        self.assert_stays(6)
+
+    def test_the_trigger_takes_partitions_and_any_json(self):
+        self.make("parts", SAFE)
+        self.sql(r"""DROP TABLE @; CREATE TABLE @ (id int PRIMARY KEY, title text, views numeric, note text, api_token json)
+              PARTITION BY LIST (id);
+            CREATE TABLE @1 (api_token json, note text, views numeric, title text, id int NOT NULL);
+            ALTER TABLE @ ATTACH PARTITION @1 DEFAULT;
+            INSERT INTO @ VALUES (1, 'first', 5, '\u', '"\u0000 \ud800 \\u"')""")
+        self.start()
+        self.sql("RESET fastpath.migration; UPDATE @ SET title = 'second'")
+        self.sql("UPDATE @ SET views = 6")
+        self.wait()
+        self.assertEqual(self.item(1)["views"], 6)
+
+    def test_batches_give_each_row_its_own_id(self):
+        self.make("batched", SAFE, rows=300)
+        self.daemon.start()
+        self.assertEqual(self.daemon.process.wait(pair.PATIENCE_S), 1)
+        self.assertTrue(self.daemon.said("row-ids"))
+        self.assertEqual(self.sql("SELECT count(*) FROM pg_replication_slots"), "0")
+        self.sql(self.daemon.run("row-ids", "--batches").stdout)
+        self.start()
+        self.assertEqual(self.sql("SELECT count(DISTINCT row_id) FROM @"), "300")
+        self.daemon.end()
+        self.sql("ALTER TABLE @ DROP row_id, DROP draft_version")  # As an ORM's push does. The trigger stays.
+        self.sql(self.daemon.run("row-ids", "--batches").stdout)
+        self.start()
+        self.assertEqual(self.sql("SELECT count(DISTINCT row_id) FROM @"), "300")
 
     def expect_renaming(self, name):
         self.begin(name, SAFE, rows=2)
@@ -290,7 +227,7 @@ class Migrations(Case):
         self.daemon.end()
         self.edit_config(', was = "views"', "")
         self.start()
-        self.assertEqual((self.daemon.count("mapping_live"), self.daemon.count("mapping_stopped"), self.kept("--held")), (2, 0, {}))
+        self.assertEqual((self.daemon.count("mapping_live"), self.daemon.count("mapping_stopped"), self.kept("--ended")), (3, 0, {}))
 
     def test_another_column_is_not_taken_for_the_renamed_one(self):
         self.expect_renaming("replaced")
@@ -299,18 +236,6 @@ class Migrations(Case):
         self.sql("ALTER TABLE @ DROP views")
         self.wait()
         self.assertEqual((self.item(1)["views"], self.column_seen()), (7, ["7", "7"]))
-        self.assertEqual(self.listed("--ended")[1]["values"], {"views": {"N": "5000"}})
-
-    def test_a_draft_that_returns_to_the_file_is_seeded_again(self):
-        self.begin("returned", SAFE, rows=1)
-        both, one = '{ views = "views", note = "note" }', '{ note = "note" }\nleave = ["views"]'
-        for old, new, views in ((both, one, 6), (one, both, 7)):
-            self.daemon.end()
-            self.sql(f"UPDATE @ SET views = {views}")
-            self.edit_config(old, new)
-            self.start()
-        self.assert_stays(7)
-        self.assertEqual(self.listed("--ended")[1]["values"], {"views": {"N": "5000"}})
 
     def test_saves_are_not_stranded_when_their_mapping_leaves_the_file(self):
         other = '[[mapping]]\nname = "stranded_too"\nfrom = "stranded"\nkey = { id = "{id}" }\n'
@@ -349,31 +274,21 @@ class Migrations(Case):
 
 
 class Editors(Case):
-    def autosave(self, text, seen):
-        """Returns whether it has passed. Its new id is its text."""
-        try:
-            self.table.update_item(Key={"id": 1}, UpdateExpression="SET note = :text, draft_id = :text",
-                                   ConditionExpression="note IN (:seen, :text) AND draft_id IN (:seen_id, :text)",
-                                   ExpressionAttributeValues={":text": text, ":seen": seen["note"], ":seen_id": seen["draft_id"]})
-            return True
-        except self.table.meta.client.exceptions.ConditionalCheckFailedException:
-            return False
+    def autosave(self, text, seen, row):
+        """Returns whether it has passed."""
+        return not both_stores.refusal(
+            self.table.update_item, Key={"id": 1}, UpdateExpression="SET note = :text",
+            ConditionExpression="note IN (:seen, :text) AND fastpath_row = :row",
+            ExpressionAttributeValues={":text": text, ":seen": seen, ":row": row})
 
-    def test_a_running_mapping_gets_a_draft_id_that_tells_rows_apart(self):
-        self.begin("editors", SAFE.replace("= 20", "= 3600000"))
-        self.save(1, note="pending")
-        self.sql("ALTER TABLE @ ADD draft_id text NOT NULL DEFAULT gen_random_uuid()")
-        self.edit_config('note = "note"', 'note = "note", draft_id = "draft_id"')
+    def test_the_id_tells_rows_with_an_equal_text_apart(self):
+        self.begin("editors", SAFE, rows=1)
+        self.save(1, note="first")
+        row = self.sql("UPDATE @ SET title = 'renamed', row_id = gen_random_uuid() RETURNING row_id")
+        self.assertEqual([self.autosave(text, "first", row) for text in ("Ann's", "Ann's", "Bob's")], [True, True, False])
+        clone = self.sql(f"DELETE FROM @; INSERT INTO @ (id, note, row_id) VALUES (1, 'Ann''s', '{row}') RETURNING row_id")
         self.wait()
-        seen = self.item(1)
-        self.assertEqual((seen["note"], seen["draft_id"]), ("pending", self.sql("SELECT draft_id FROM @ WHERE id = 1")))
-        self.sql("UPDATE @ SET title = 'renamed'")
-        self.wait()
-        self.assertEqual([self.autosave(text, seen) for text in ("Ann's", "Ann's", "Bob's")], [True, True, False])
-        seen = self.item(1)
-        self.sql("DELETE FROM @ WHERE id = 1; INSERT INTO @ (id, note) VALUES (1, 'Ann''s')")
-        self.wait()
-        self.assertEqual([self.autosave("late", seen), self.autosave("new", self.item(1))], [False, True])
+        self.assertEqual([self.autosave("late", "Ann's", row), self.autosave("new", "Ann's", clone)], [False, True])
 
 
 class EndedDrafts(Case):
@@ -396,13 +311,25 @@ class EndedDrafts(Case):
         self.save(2, note="pending")
         self.assertEqual(self.daemon.run("owed", "--ended", "--write").returncode, 2)
         done = self.write(1, 2, 3, 5)
-        self.assertEqual((done.returncode, done.stdout.count('"ended"'), done.stderr.count("newer save"), done.stderr.count("no row")),
-                         (1, 4, 2, 1), done.stderr)
+        self.assertEqual((done.returncode, done.stdout.count('"ended"'), done.stderr.count("newer save"),
+                          done.stderr.count("does not have its row")), (1, 4, 2, 1), done.stderr)
         self.start()
         self.assertEqual(self.columns(), ["written", "pending", "ended", "new"])
         self.assertEqual(self.write(4).returncode, 0)
         self.daemon.do("owed", "--ended", "--discard", self.name, "--id", str(self.listed("--ended")[5]["id"]))
-        self.assertEqual(sorted(self.listed("--ended")), [1, 2, 3, 4])
+        self.assertEqual(sorted(self.listed("--ended")), [1, 2])
+
+    def test_a_first_draft_lists_the_columns_that_it_overwrites(self):
+        self.make("firsts", 'attributes = { title = "title" }\n')
+        self.sql("ALTER TABLE @ ALTER views TYPE numeric(6, 1); UPDATE @ SET note = 'by SQL' WHERE id = 1")
+        self.start()
+        self.save(1, note="older")
+        self.save(2, views=decimal.Decimal("5000.01"))
+        self.daemon.end()
+        self.edit_config("attributes =", SAFE + "attributes =")
+        self.start()
+        self.assertEqual(self.columns(), ["older", "-", "-"])
+        self.assertEqual((self.kept("--ended"), self.daemon.run("status").returncode), ({1: "by SQL"}, 1))
 
 
 class Guard(Case):
@@ -412,7 +339,7 @@ class Guard(Case):
         return psql.refusal(sql.replace("@", self.name))
 
     def triggers(self):
-        return int(self.sql("SELECT count(*) FROM pg_trigger WHERE tgrelid = '@'::regclass AND tgname LIKE 'fastpath%'"))
+        return int(self.sql("SELECT count(*) FROM pg_trigger WHERE tgrelid = '@'::regclass AND tgname LIKE '%fastpath%'"))
 
     def test_sql_cannot_change_the_column_of_a_draft(self):
         self.make("guarded", SAFE)
@@ -427,13 +354,13 @@ class Guard(Case):
         self.save(1, note="saved")
         self.assertEqual(self.columns(), ["saved", "-", "-"])
         for sql in ("UPDATE @ SET title = 'whole row', note = note, views = views", "UPDATE counts SET n = 6", "DELETE FROM counts",
-                    "SELECT fastpath_pair.claim('@', '{2}', 1) \\; UPDATE @ SET note = 'claimed' WHERE id = 2",
                     "SET fastpath.migration = on \\; UPDATE @ SET note = 'migrated' WHERE id = 3"):
             self.assertIsNone(self.refusal(sql), sql)
         self.daemon.end()
         self.sql("""UPDATE @ SET title = 'a'; ALTER TABLE @ ALTER note TYPE json USING to_json(note); UPDATE @ SET title = 'b';
                     ALTER TABLE @ DROP views; UPDATE @ SET title = 'c'""")
         self.assertEqual(self.refusal("UPDATE @ SET note = '1'"), REFUSED)
+        self.sql("ALTER TABLE @ DROP row_id; INSERT INTO @ (id) VALUES (9); UPDATE @ SET title = 'd'")
 
     def test_the_guard_follows_the_file(self):
         self.begin("followed", SAFE)
@@ -447,19 +374,6 @@ class Guard(Case):
         self.assertEqual(self.refusal("UPDATE @ SET views = 1"), REFUSED)
         self.edit_config('write_behind = { views = "views" }\nleave = [\'note\']\nwrite_every_ms = 20', "leave = ['note', 'views']")
         pair.eventually("the triggers are gone", lambda: self.triggers() == 0)
-
-    def test_a_mapping_of_an_earlier_release_gets_the_sql_from_check(self):
-        self.begin("running", SAFE)
-        self.daemon.end()
-        trigger = self.sql("SELECT tgname FROM pg_trigger WHERE tgrelid = '@'::regclass")
-        self.sql(f"DROP TRIGGER {trigger} ON @")
-        self.world.fastpath.do("item", "delete", "fastpath_pair", "--key", '"running/guarded"')
-        self.start()
-        self.assertEqual(self.triggers(), 0)
-        self.daemon.do("check")
-        self.sql(self.daemon.run("check", "--script").stdout)
-        self.assertEqual(self.refusal("UPDATE @ SET note = 'by hand'"), REFUSED)
-        self.assertNotIn("TRIGGER", self.daemon.run("check").stdout)
 
     def test_saves_outlast_a_new_name_of_their_column(self):
         self.begin("renamed", SAFE)

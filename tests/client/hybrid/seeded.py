@@ -7,14 +7,13 @@ import drafts
 import pair
 
 BEHIND = 'write_behind = { views = "views", note = "note" }\nwrite_every_ms = 20\n'
-SEEDS = BEHIND + "seed_drafts = true\n"
-DEFAULTS = ("protect", "fresh", "seed_drafts", "delete_ends_drafts")
+DEFAULTS = ("protect", "fresh")
 
 
 class Case(drafts.Case):
     off = ()  # The settings that are off in each mapping that does not name them.
 
-    def make(self, name, rules=SEEDS, rows=3):
+    def make(self, name, rules=BEHIND, rows=3):
         """A table and its daemon, which is not started yet. @ stands for the table's name."""
         self.name = name
         self.sql("CREATE TABLE @ (id int PRIMARY KEY, title text, views numeric, note text);"
@@ -41,6 +40,7 @@ class Case(drafts.Case):
         return head + "".join(f"[[mapping]]\n# off\n{pair.turned_off(block, *self.off)}# rest\n{block}" for block in blocks)
 
     def start(self):
+        self.daemon.add_row_ids(self.sql)
         self.daemon.start()
         self.wait()
 
@@ -56,7 +56,7 @@ class Case(drafts.Case):
         self.table.update_item(Key={"id": key}, UpdateExpression=expression, ExpressionAttributeNames={"#v": "views"}, **named)
 
     def item(self, key):
-        return self.table.get_item(Key={"id": key}, ConsistentRead=True).get("Item")
+        return pair.without_ids(self.table.get_item(Key={"id": key}, ConsistentRead=True).get("Item"))
 
     def assert_equal_stores(self):
         self.assertEqual(self.world.fastpath.items(self.name), self.world.postgres.rows(self.name))

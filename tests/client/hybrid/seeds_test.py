@@ -1,13 +1,9 @@
-"""With `seed_drafts`, drafts start from their columns, and never replace what a program did."""
-
-import itertools
-import threading
+"""Drafts start from their columns."""
 
 import both_stores
 import drafts
 import pair
 import seeded
-from seeded import BEHIND, SEEDS
 
 
 class Seeds(seeded.Case):
@@ -20,7 +16,7 @@ class Seeds(seeded.Case):
         self.wait()
         self.assert_equal_stores()
         self.drain()
-        self.assertEqual(self.sql("SELECT count(*) FROM fastpath_pair.versions WHERE target = '@'"), "0")
+        self.assertEqual(self.sql("SELECT count(*) FROM @ WHERE draft_version > 1"), "0")
         for key in (1, 601):
             self.update(key, "ADD #v :one", one=1)
         self.drain()
@@ -28,93 +24,25 @@ class Seeds(seeded.Case):
 
     def test_a_copy_seeds_every_item_while_groups_split(self):
         self.make("divided", rows=600)
+        self.daemon.add_row_ids(self.sql)
         self.daemon.start()
         pair.eventually("the table exists", lambda: self.world.fastpath.run("table", "describe", self.name).returncode == 0)
         self.world.fastpath.split_all()
         self.wait()
         self.assert_equal_stores()
 
-    def test_asking_later_seeds_only_absent_drafts(self):
-        self.begin("later", BEHIND)
-        self.assertNotIn("views", self.item(1))
-        self.update(2, "SET #v = :v", v=7)
-        self.drain()
-        self.daemon.end()
-        self.sql("UPDATE @ SET views = 8 WHERE id = 2")
-        self.edit_config(BEHIND, SEEDS)
-        self.start()
-        self.assertEqual([self.item(key)["views"] for key in (1, 2, 3)], [5000, 7, 5000])
-
-    def test_a_late_row_does_not_bring_a_removed_draft_back(self):
-        self.begin("removed")
-        self.daemon.end()
-        self.sql("UPDATE @ SET title = 'second'; INSERT INTO @ VALUES (4, 'second', 5000)")
-        self.update(4, "SET #v = :v", v=1)
-        for key in (1, 4):
-            self.update(key, "REMOVE #v")
-        self.daemon.do("owed", "--write")
-        self.update(2, "REMOVE #v")
-        self.update(3, "SET #v = :v", v=3)
-        # The lock keeps these two owed.
-        self.sql("BEGIN; SELECT FROM @ WHERE id IN (2, 3) FOR UPDATE; PREPARE TRANSACTION 'held'")
-        try:
-            self.start()
-            self.assertEqual([self.item(key).get("views") for key in (1, 2, 3, 4)], [None, None, 3, None])
-        finally:
-            self.sql("COMMIT PREPARED 'held'")
-        self.drain()
-        self.wait()
-        self.assert_equal_stores()
-
-    def test_drafts_go_with_their_row_unless_they_are_owed(self):
-        self.begin("deleted", rows=5)
-        self.sql("DELETE FROM @ WHERE id = 1; UPDATE @ SET id = 20 WHERE id = 2;"
-                 "BEGIN; DELETE FROM @ WHERE id = 3; INSERT INTO @ VALUES (3, 'again', NULL, 'new'); COMMIT")
-        self.wait()
-        self.assert_equal_stores()
-        self.sql("TRUNCATE @; INSERT INTO @ VALUES (4, 'again', 1)")
-        self.wait()
-        self.assert_equal_stores()
-        self.daemon.end()
-        self.sql("DELETE FROM @")
-        self.update(4, "ADD #v :one", one=1)
-        self.start()
-        self.assertEqual(self.item(4), {"id": 4, "views": 2})
-
-    def test_an_item_that_changes_during_every_try_gets_its_seed(self):
-        self.begin("busy")
-        stop = threading.Event()
-
-        def count():
-            while not stop.is_set():
-                drafts.autosave(client, self.name, 9, seen=next(numbers))
-        client, numbers, writer = drafts.sdk(self.world), itertools.count(), threading.Thread(target=count)
-        # Every try calls this function between its read of the item and its write.
-        self.sql("ALTER FUNCTION pg_current_snapshot RENAME TO real_snapshot;"
-                 "CREATE FUNCTION pg_catalog.pg_current_snapshot() RETURNS pg_snapshot LANGUAGE sql"
-                 " AS 'SELECT real_snapshot() FROM pg_sleep(0.3)'")
-        writer.start()
-        try:
-            self.sql("INSERT INTO @ VALUES (9, 'busy', 5000)")
-            self.wait()
-            self.assertEqual(self.item(9)["views"], 5000)
-        finally:
-            stop.set()
-            writer.join()
-            self.sql("DROP FUNCTION pg_current_snapshot; ALTER FUNCTION real_snapshot RENAME TO pg_current_snapshot")
-
     def test_a_value_that_no_item_can_hold_is_reported(self):
         self.begin("unfit")
         self.sql("INSERT INTO @ VALUES (4, 'a', 'NaN', NULL), (5, 'b', 1, repeat('x', 500000)), (6, 'c', 6, NULL)")
         self.wait()
         self.assertEqual(self.item(6)["views"], 6)
-        self.assertEqual(self.daemon.count("its drafts are not seeded"), 2)
+        self.assertRegex(self.daemon.run("set-aside").stdout, "(?s)id=4.*id=5|id=5.*id=4")
         self.sql("UPDATE @ SET views = 4, note = NULL WHERE id IN (4, 5)")
         self.wait()
         self.assert_equal_stores()
 
     def test_a_value_that_no_index_key_can_take_arrives(self):
-        self.make("indexed", SEEDS + "protect = true\n")
+        self.make("indexed", seeded.BEHIND + "protect = true\n")
         self.world.fastpath.do("table", "create", self.name, "--partition-key", "id:N", "--global-index", "by_title=title:S",
                                "--global-index", "by_note=note:S", "--global-index", "mistyped=banned:N")
         self.sql("ALTER TABLE @ ADD banned boolean; UPDATE @ SET note = ''")
@@ -135,6 +63,7 @@ class Seeds(seeded.Case):
 
     def test_load_seeds(self):
         self.make("loaded")
+        self.daemon.add_row_ids(self.sql)
         self.daemon.do("load")
         self.assert_equal_stores()
 

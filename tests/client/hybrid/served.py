@@ -63,6 +63,7 @@ class Case(unittest.TestCase):
         blocks = (mappings or mapping("$t")).replace("$t", self.name)
         self.daemon = self.world.daemon(self.name, f"[verify]\nrows_per_second = 0\n{blocks}", **more)
         self.edit('listen = ""', f'listen = "127.0.0.1:{self.http_port}"')
+        self.daemon.add_row_ids(self.server.run)
 
     def edit(self, old, new):
         text = self.daemon.config.read_text(encoding="utf-8")

@@ -9,11 +9,15 @@ import fresh_reads
 import pair
 import served
 
+GOODS = f"{served.GOODS}, {pair.ID_COLUMNS}"  # So any file can get drafts.
 PLAIN = fresh_reads.mapping(more="protect = false\n")
 FRESH = fresh_reads.mapping(more=fresh_reads.FRESH + 'write_behind = { name = "name" }')
 
 
 class Case(fresh_reads.Case):
+    def goods(self, columns=GOODS, **more):
+        super().goods(columns, **more)
+
     def place(self, name, mappings, database="postgres", ports=None):
         """Writes the file of one more daemon of the test's pair."""
         daemon = self.world.daemon(f"{self.name}_{name}", self.named(mappings), slot=self.name, ports=ports)
@@ -268,7 +272,7 @@ class Databases(Case):
     def test_a_second_service_and_a_dump(self):
         self.goods()
         shop, other = self.lead(self.place("shop", FRESH)), self.another_server()
-        other.run(f"CREATE TABLE {self.name} ({served.GOODS})")
+        other.run(f"CREATE TABLE {self.name} ({GOODS})")
         billing = self.place("billing", FRESH, ports=[other.port])
         self.assert_foreign(billing, "check", "status", "mode $t fastpath", "verify --repair", "backfill $t")
         shop.end()

@@ -146,6 +146,15 @@ TEST(LookAheads, OnlySearchesFromInnerTablesRaiseAgainAndOnceForEachJoin) {
   EXPECT_GE(searches.Raise("m", 20, 1), 30u);
 }
 
+TEST(LookAheads, RereadsThatEndOutOfOrderHideNoOther) {
+  LookAheads rereads;
+  rereads.Note("m", {.first = 15, .end = 30, .inner = true, .depth = 2});
+  rereads.Note("m", {.first = 10, .end = 20, .inner = true, .depth = 2});
+  EXPECT_EQ(rereads.Raise("m", 16, 0), 30u);
+  for (Lsn i = 0; i < LookAheads::kLimit; ++i) rereads.Note("m", {100 + i, 200 + i, true, 2});
+  EXPECT_GE(rereads.Raise("m", 12, 0), 20u);
+}
+
 TEST_F(WaitRoomTest, ALateMappingNeitherHoldsUpNorCrowdsOutAnother) {
   room_->Behind("orders", 0x100);
   room_->Reach(0x300);

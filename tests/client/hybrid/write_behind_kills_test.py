@@ -28,8 +28,8 @@ NODES = 3
 ROWS_AHEAD = 300  # The editor inserts rows this far ahead of the writers.
 LONG_OUTAGE_S = 2.5
 SPLIT_AT = (0, 3)  # These kills hit PostgreSQL and the whole cluster.
-SCHEMA = """
-CREATE TABLE docs (id int PRIMARY KEY, edit int DEFAULT 0, a int, b int);
+SCHEMA = f"""
+CREATE TABLE docs (id int PRIMARY KEY, edit int DEFAULT 0, a int, b int, {pair.ID_COLUMNS});
 CREATE TABLE history (place serial, id int, a int, b int);
 CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql AS
   'BEGIN INSERT INTO history (id, a, b) VALUES (NEW.id, NEW.a, NEW.b); RETURN NULL; END';
@@ -46,7 +46,6 @@ write_every_ms = 100
 ttl = { attribute = "expires" }
 exists = "stored"
 protect = false
-seed_drafts = false
 """
 
 
@@ -176,7 +175,7 @@ class Kills(drafts.Case):
         drained = self.daemons[0].run("owed", "--wait", "--json", "--timeout", str(pair.PATIENCE_S))
         self.assertEqual(drained.stderr, "")
         *aside, _ = map(json.loads, drained.stdout.splitlines())
-        self.assertLessEqual({int(row["key"]["id"]["N"]) for row in aside}, load.deleted)
+        self.assertEqual(aside, [])
         self.judge(load)
         self.daemons[0].do("verify")
         self.world.fastpath.check_no_postponement()

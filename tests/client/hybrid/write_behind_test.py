@@ -18,7 +18,7 @@ DRAFTS = 'write_behind = { draft = "body", cursor = "place" }\n'
 
 
 def mapping(table, rules=DRAFTS, key="{id}"):
-    off = pair.turned_off(rules, "protect", "fresh", "seed_drafts")
+    off = pair.turned_off(rules, "protect", "fresh")
     return f'[[mapping]]\nname = "{table}"\nfrom = "{table}"\nkey = {{ id = "{key}" }}\nwrite_every_ms = 50\n{off}{rules}\n'
 
 
@@ -33,6 +33,7 @@ class WriteBehind(drafts.Case):
         self.daemon = self.world.daemon(table, mappings)
         self.port = next(self.world.ports)
         self.edit_config('listen = ""', f'listen = "127.0.0.1:{self.port}"')
+        self.daemon.add_row_ids(self.sql)
         self.daemon.start()
         self.projected()
 
@@ -49,7 +50,7 @@ class WriteBehind(drafts.Case):
         drafts.autosave(self.client, self.table, key, **attributes)
 
     def item(self, key):
-        return self.client.get_item(TableName=self.table, Key={"id": drafts.typed(key)}, ConsistentRead=True).get("Item")
+        return pair.without_ids(self.client.get_item(TableName=self.table, Key={"id": drafts.typed(key)}, ConsistentRead=True).get("Item"))
 
     def row(self, key, columns="title, body, place"):
         return self.sql(f"SELECT {columns} FROM {self.table} WHERE id = {key}")
@@ -102,6 +103,36 @@ class WriteBehind(drafts.Case):
         self.assertEqual([self.row(key, "body").strip() for key in (1, 2)], ["owed", "newer"])
         self.assertEqual(self.item(3)["title"], {"S": "second"})
 
+    def test_a_restored_item_sets_no_column_back(self):
+        self.begin("early")
+        self.daemon.end()
+        self.save(2, draft="old")
+        fastpath, tables = self.world.fastpath, ("early", "fastpath_pair")
+        fastpath.do("backup", "create", fastpath.data / "early", *(f"--table={table}" for table in tables))
+        self.daemon.start()
+        for key in (1, 2):
+            self.save(key, draft="newer")
+        self.drain()
+        self.daemon.end()
+        for table in tables:
+            fastpath.do("table", "delete", table)
+        fastpath.do("backup", "restore", fastpath.data / "early")
+
+        def saves():
+            with contextlib.suppress(botocore.exceptions.ClientError):
+                self.save(1, cursor=7)
+                return True
+            return False
+        self.assertFalse(saves())
+        self.daemon.start()
+        pair.eventually("the item takes a save", saves)
+        self.projected()
+        self.drain()
+        (ended,) = map(json.loads, self.daemon.run("owed", "--ended").stdout.splitlines())
+        self.assertIn("--force", self.daemon.run("owed", "--ended", "--write", "--id", str(ended["id"])).stderr)
+        self.drain()
+        self.assertEqual([self.row(key, "body, place") for key in (1, 2)], ["newer|7", "newer|"])
+
     def test_the_keys_of_the_manual_suffice_and_keep_the_pairs_state_apart(self):
         page = (pair.ROOT / "cluster/manual/postgresql/OPERATING.md").read_text(encoding="utf-8")
         manual = page.split("## Access keys")[1].split("\n## ")[0]
@@ -117,6 +148,7 @@ class WriteBehind(drafts.Case):
         self.daemon = self.world.daemon("guarded", mapping("guarded", DRAFTS + "protect = true"))
         self.edit_config("[fastpath]", f'[fastpath]\nkey_file = "{self.world.folder}/pair.key"')
         self.edit_config('listen = ""', f'listen = "127.0.0.1:{next(self.world.ports)}"')
+        self.daemon.add_row_ids(self.sql)
         self.daemon.start()
         self.projected()
         pair.eventually("the table needs the right", lambda: fastpath.run(*demand).returncode == 0)
@@ -136,7 +168,7 @@ class WriteBehind(drafts.Case):
     def test_a_running_daemon_copies_the_rows_that_a_recovery_has_lost(self):
         self.begin("recovered")
         fastpath, lost = self.world.fastpath, self.world.folder / "lost"
-        fastpath.do("item", "delete", "recovered", "--key", "7")  # As if its group had ended before the pair's own.
+        fastpath.do("item", "update", "recovered", "--key", "7", "--update", "REMOVE title")  # As if its group had ended early.
         fastpath.stop()
         (fastpath.data / "node1").rename(lost)
         subprocess.run([pair.BIN / "fastpathd", "recover", "--from", lost, "--data", fastpath.data / "node1"],
@@ -179,9 +211,9 @@ class WriteBehind(drafts.Case):
             shard = streams.describe_stream(StreamArn=arn)["StreamDescription"]["Shards"][0]["ShardId"]
             iterator = streams.get_shard_iterator(StreamArn=arn, ShardId=shard, ShardIteratorType="LATEST")["ShardIterator"]
             iterator = streams.get_records(ShardIterator=iterator)["NextShardIterator"]
-        pair.eventually("the daemon warns", lambda: self.daemon.said("cluster_changed") and self.daemon.said("drafts_of_another_history"))
+        pair.eventually("the daemon warns", lambda: self.daemon.said("cluster_changed"))
         self.projected()
-        self.assertEqual((self.item(3)["title"], self.item(4)), ({"S": "second"}, None))
+        self.assertEqual((self.item(3)["title"], self.item(4), self.item(5)["draft"]), ({"S": "second"}, None, {"S": "undone"}))
         with self.assertRaisesRegex(botocore.exceptions.ClientError, "ResourceNotFoundException.*older or cloned disks"):
             drafts.sdk(self.world, service="dynamodbstreams").get_records(ShardIterator=iterator)
 
@@ -194,17 +226,16 @@ class WriteBehind(drafts.Case):
                 self.save(key, draft="lost")
             self.daemon.do("owed", "--write")
         self.save(2, draft="late")
-        # As if the lost history's clocks had been ahead, and log time had passed them since.
-        self.sql(f"UPDATE fastpath_pair.versions SET version = {self.owed('--all')['2']['version']} + 1 "
-                 "WHERE target = 'forked' OR (target = 'fastpath:history:forked' AND key[3] = 'stamp')")
-        self.daemon.do("owed", "--write")
+        self.daemon.start()
+        self.drain()
         self.assertEqual([self.row(key, "body").strip() for key in (1, 2)], ["lost", "late"])
 
     def test_a_draft_replaces_a_version_from_a_history_whose_clocks_were_ahead(self):
         self.begin("ahead")
         self.save(1, draft="before")
         self.drain()
-        self.sql("UPDATE fastpath_pair.versions SET version = version + 8 * 3600e6 WHERE target = 'ahead'")
+        self.sql("SET session_replication_role = replica; UPDATE ahead SET draft_version = draft_version + 8 * 3600e6 WHERE id = 1")
+        self.projected()
         self.save(1, draft="after")
         self.drain()
         self.assertEqual(self.row(1), "first|after|")
@@ -237,9 +268,10 @@ class WriteBehind(drafts.Case):
         self.save(2, draft="owed", expires=int(time.time()) + 2)
         self.save(3, draft="only owed", expires=int(time.time()) + 2)
         pair.eventually("the items expire", lambda: not any(map(self.item, (1, 2, 3))))
+        self.daemon.start()
+        self.projected()
         self.save(1, cursor=1)
         self.save(2, cursor=2)
-        self.daemon.start()
         self.drain()
         self.assertEqual([self.row(key) for key in (1, 2, 3)], ["first|written|1", "first|owed|2", "first|only owed|"])
         self.save(4, expires=1)
@@ -263,7 +295,6 @@ class WriteBehind(drafts.Case):
         self.daemon.do("owed", "--write")
         self.assertCountEqual(self.sql("SELECT id FROM bounded WHERE body IS NOT NULL").split(), saved)
         self.assertIn("ended write-behind of bounded", self.daemon.run("drop", "--forget").stdout)
-        self.assertEqual(self.sql("SELECT count(*) FROM fastpath_pair.versions WHERE target = 'bounded'"), "0")
         self.save(40, draft="not owed")
         self.assertEqual(self.owed("--all"), {})
 
@@ -274,10 +305,8 @@ class WriteBehind(drafts.Case):
         self.daemon.end()
         for key in range(1, 41):
             self.save(key, draft="good")
-        self.sql("DELETE FROM strict WHERE id = 6")
         bad = {1: ({"cursor": -1}, "positive"), 2: ({"draft": "x" * 501}, "too long"), 3: ({"draft": 5}, "has the type N"),
-               4: ({"draft": "a\0b"}, "U+0000"), 5: ({"cursor": 77}, "foreign key"), 6: ({"cursor": 1}, "has no row"),
-               77: ({"draft": "early"}, "has no row"), 1.5: ({"draft": "half"}, "invalid input")}
+               4: ({"draft": "a\0b"}, "U+0000"), 5: ({"cursor": 77}, "foreign key")}
         for key, (attributes, _) in bad.items():
             self.save(key, **attributes)
         self.daemon.start()
@@ -285,34 +314,35 @@ class WriteBehind(drafts.Case):
         self.assertCountEqual(aside, map(str, bad))
         for key, (_, reason) in bad.items():
             self.assertIn(reason, aside[str(key)]["refusal"])
-        self.assertEqual(self.sql("SELECT count(*), count(body) FROM strict"), "39|34")
+        self.assertEqual(self.sql("SELECT count(*), count(body) FROM strict"), "40|35")
         self.assertEqual(self.daemon.run("owed").returncode, 1)
         pair.eventually("the metric counts them", lambda: self.metric("owed_rows_set_aside") == len(bad))
         self.assertCountEqual(self.status()["refused_rows"], [{name: row[name] for name in ("key", "refusal")} for row in aside.values()])
 
         self.save(1, cursor=9)
         self.sql("INSERT INTO strict VALUES (77, 'late')")
-        pair.eventually("three rows are written", lambda: len(self.owed("--all")) == len(bad) - 3)
-        self.assertEqual([self.row(key) for key in (1, 5, 6, 77)], ["first|good|9", "first|good|77", "", "late|early|"])
+        pair.eventually("two rows are written", lambda: len(self.owed("--all")) == len(bad) - 2)
+        self.assertEqual([self.row(key) for key in (1, 5)], ["first|good|9", "first|good|77"])
         self.assertEqual(self.daemon.run("owed", "--discard").returncode, 2)
         self.assertEqual(self.owed("--discard", "strict")["3"]["values"], {"draft": {"N": "5"}})
         self.drain()
+        self.projected()
+        self.assertNotIn("draft", self.item(3))
 
-    def test_status_names_some_refused_rows_and_keeps_its_exit_codes(self):
+    def test_status_names_some_refused_rows_and_is_unhealthy(self):
         self.begin("named", more_sql="ALTER TABLE named ADD CONSTRAINT positive CHECK (place > 0)")
         self.assertNotIn("refused", self.daemon.run("status").stdout)
         for key in range(1, 26):
             self.save(key, cursor=-1)
         self.assertEqual(len(self.owed("--wait")), 25)
-        pair.eventually("the exit code is 0", lambda: self.daemon.run("status").returncode == 0)
-        for code in (0, 1):
+        for running in (True, False):
             shown = self.daemon.run("status")
-            self.assertEqual(shown.returncode, code)
+            self.assertEqual(shown.returncode, 1)
             self.assertIn("write-behind of named: 0 waiting, 25 refused by PostgreSQL", shown.stdout)
             self.assertEqual(len(set(re.findall(r'{"id":(\d+)} is refused: .*"positive"', shown.stdout))), 10)
             self.assertIn("and 15 more", shown.stdout)
             self.assertEqual((self.status()["refused"], len(self.status()["refused_rows"])), (25, 10))
-            if code == 0:
+            if running:
                 self.daemon.end()
         self.owed("--discard", "named")
         self.assertNotIn("refused", self.daemon.run("status").stdout)
@@ -330,39 +360,23 @@ class WriteBehind(drafts.Case):
         self.assertEqual([table["refused"] for table in shown["write_behind"]], [None])
         self.assertIn("unseen", shown["write_behind_unread"])
 
-    def test_locked_rows_hold_up_no_others_and_a_claim_outdates_older_drafts(self):
+    def test_locked_rows_hold_up_no_others(self):
         self.begin("busy")
         self.daemon.end()
         for key in range(1, 41):
             self.save(key, draft="saved")
-        claim = f"SELECT fastpath_pair.claim('busy', ARRAY['1'], {self.owed('--all')['1']['version']})"
-        with self.transaction(f"{claim}; UPDATE busy SET body = 'published' WHERE id = 1;"
-                              "UPDATE busy SET title = 'edited' WHERE id <= 20"):
+        with self.transaction("UPDATE busy SET title = 'edited' WHERE id <= 20"):
             self.daemon.start()
             pair.eventually("the free rows are written", lambda: self.sql("SELECT count(body) FROM busy") == "20")
             self.assertEqual(self.owed(), {})
         self.drain()
-        self.assertEqual([self.row(1), self.row(2), self.sql(claim)], ["edited|published|", "edited|saved|", "f"])
-        self.save(1, draft="newer")
-        self.drain()
-        self.assertEqual(self.row(1), "edited|newer|")
-
-    def test_many_rows_that_wait_for_locks_starve_no_others(self):
-        self.begin("crowded")
-        self.daemon.end()
-        for key in range(1, 41):
-            self.save(key, draft="saved")
-        # An uncommitted first claim is a lock that cannot be skipped.
-        with self.transaction("SELECT count(fastpath_pair.claim('crowded', ARRAY[n::text], 1)) FROM generate_series(1, 12) n"):
-            self.daemon.start()
-            pair.eventually("the free rows are written", lambda: self.sql("SELECT count(body) FROM crowded") == "28")
-        self.drain()
-        self.assertEqual(self.sql("SELECT count(body) FROM crowded"), "40")
+        self.assertEqual(self.row(1), "edited|saved|")
 
     def test_splits_lose_no_owed_row_and_count_none_twice(self):
-        self.begin("divided")
-        without_row = range(101, 121)
-        for key in without_row:
+        self.begin("divided", more_sql="INSERT INTO divided SELECT generate_series(101, 120);"
+                                       "ALTER TABLE divided ADD CHECK (body <> 'early')")
+        refused = range(101, 121)
+        for key in refused:
             self.save(key, draft="early")
         self.assertEqual(len(self.owed("--wait")), 20)
         self.world.fastpath.split_all("--no-wait")
@@ -380,7 +394,7 @@ class WriteBehind(drafts.Case):
             self.save(key, draft="stopped")
         self.world.fastpath.split_all()
         self.assertIn("divided: 40 waiting, 20 set aside", self.daemon.run("owed").stdout)
-        self.assertCountEqual(self.owed("--discard", "divided"), map(str, without_row))
+        self.assertCountEqual(self.owed("--discard", "divided"), map(str, refused))
         self.daemon.start()
         self.drain()
         self.assertEqual(self.sql("SELECT count(*) FROM divided WHERE body = 'stopped'"), "40")
@@ -394,7 +408,7 @@ class WriteBehind(drafts.Case):
         self.save(1, draft="after")
         pair.eventually("the metrics tell it", lambda: self.metric("write_behind_failing") == self.metric("owed_rows") == 1)
         self.assertEqual(self.owed(), {})
-        self.assertIn('no writable column "body"', self.daemon.run("check").stdout)
+        self.assertIn('sends no column "body"', self.daemon.run("check").stdout)
         self.assertIn("body", pair.eventually("status tells it", lambda: self.status()["last_error"])["text"])
         self.assertRegex(self.daemon.run("status").stdout, "write-behind of altered: 1 waiting, 0 refused.*\n  last error.*body")
         self.sql("ALTER TABLE altered RENAME bodi TO body")
@@ -402,11 +416,22 @@ class WriteBehind(drafts.Case):
         self.assertEqual(self.row(1), "first|after|")
         pair.eventually("the metrics recover", lambda: self.metric("write_behind_failing") == self.metric("owed_age_seconds") == 0)
 
+    def test_status_fails_while_no_draft_can_be_written(self):
+        self.begin("denied", more_sql="""CREATE FUNCTION deny() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE SQLSTATE '53100'; END $$;
+            CREATE TRIGGER deny BEFORE UPDATE ON denied EXECUTE FUNCTION deny()""")
+        self.save(1, draft="waits")
+        pair.eventually("status warns", lambda: "WARNING write-behind fails" in self.daemon.run("status").stdout)
+        self.assertEqual(self.daemon.run("status").returncode, 1)
+        self.sql("DROP TRIGGER deny ON denied")
+        self.drain()
+        pair.eventually("it is healthy", lambda: self.daemon.run("status").returncode == 0)
+
     def test_a_protected_column_becomes_a_draft_and_back(self):
         self.begin("turned", "protect = true\n#write_behind = { title = 'title' }")
         for old, new in (("#write_behind", "write_behind"), ("write_behind", "#write_behind")):
             self.daemon.end()
             self.edit_config(old, new)
+            self.daemon.add_row_ids(self.sql)
             self.daemon.start()
             self.projected()
             if new == "write_behind":
@@ -424,9 +449,11 @@ class WriteBehind(drafts.Case):
         rules = "into = 'shared'\nwrite_behind = { draft = 'body' }"
         self.follow("shared", mapping("mails", rules, "MAIL#{id}") + mapping("posts", rules, "POST#{id}"))
         wrong = [f"MAIL#{uuid.upper()}", "POST#07", "OTHER#7", "POST#7\0"]
-        for key in [f"MAIL#{uuid}", "POST#7", *wrong]:
-            self.save(key, draft="wrong" if key in wrong else key[:4])
-        self.assertCountEqual(self.owed("--wait"), wrong)
+        for key in wrong:
+            self.assertRaises(botocore.exceptions.ClientError, self.save, key, draft="wrong")
+        for key in (f"MAIL#{uuid}", "POST#7"):
+            self.save(key, draft=key[:4])
+        self.drain()
         self.assertEqual(self.sql("SELECT mails.body, posts.body FROM mails, posts"), "MAIL|POST")
 
     def test_the_script_of_check_gives_a_plain_role_all_that_it_needs(self):
@@ -435,6 +462,7 @@ class WriteBehind(drafts.Case):
         self.table, self.client = "granted", drafts.sdk(self.world)
         self.daemon = self.world.daemon("granted", mapping("granted"))
         self.edit_config("user=pair", "user=plain")
+        self.daemon.add_row_ids(self.sql)
         self.assertIn("may not write the drafts of granted", self.daemon.run("check").stdout)
         self.sql(self.daemon.run("check", "--script").stdout)
         self.daemon.do("check")

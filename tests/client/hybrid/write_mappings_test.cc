@@ -48,7 +48,6 @@ TEST(WriteMappings, ATableIsAFewLines) {
                         "name = \"orders\"\n"
                         "from = \"public.orders\"\n"
                         "key = { \"id\" = \"{id}\" }\n"
-                        "keys_reused = true  # Set false if a deleted row's key never comes back.\n"
                         "# \"price\": type money is printed with the currency that the server "
                         "is set to\n"
                         "as = { \"price\" = \"string\" }\n"

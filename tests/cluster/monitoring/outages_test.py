@@ -49,7 +49,8 @@ class Outages(unittest.TestCase):
         cls.nodes[0].fastpath("table", "create", "sales", "--partition-key", "id:N")
         cls.postgres = Postgres(cls.data / "postgres", free_ports(1))
         cls.addClassCleanup(cls.postgres.stop)
-        cls.postgres.run("CREATE TABLE notes (id int PRIMARY KEY, draft text); INSERT INTO notes VALUES (1); CREATE DATABASE reports")
+        cls.postgres.run("CREATE TABLE notes (id int PRIMARY KEY, draft text, row_id uuid NOT NULL DEFAULT gen_random_uuid(),"
+                         "draft_version bigint NOT NULL DEFAULT 0); INSERT INTO notes VALUES (1); CREATE DATABASE reports")
         cls.daemon = cls.start_daemon("postgres", MAPPING, cls.addClassCleanup)
         cls.prometheus = cls.watch(cls.daemon, cls.addClassCleanup)
         ended = threading.Event()

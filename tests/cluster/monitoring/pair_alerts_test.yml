@@ -348,38 +348,6 @@ tests:
         expr: count by (alertname) (ALERTS{alertstate="firing", alertname=~".*Outdated.*"})
         exp_samples: [{labels: '{alertname="FastpathPairOnlyOutdatedDaemons"}', value: 1}]
 
-  - name: FastpathPairReplacedDrafts not for an old count at a new target
-    interval: 1m
-    input_series:
-      - {series: 'fastpath_pair_drafts_replaced_total{job="fastpath-pair", instance="a"}', values: _x65 2x10}
-      - {series: 'fastpath_pair_drafts_replaced_timestamp_seconds{job="fastpath-pair", instance="a"}', values: _x65 1x10}
-    promql_expr_test:
-      - {eval_time: 70m, expr: 'ALERTS{alertname=~".*Drafts"}', exp_samples: []}
-
-  - name: FastpathPairReplacedDrafts if a restart brings the same count, and also after the next restart
-    interval: 1m
-    input_series:
-      - {series: 'fastpath_pair_drafts_replaced_total{job="fastpath-pair", instance="a"}', values: 2x70 0x5}
-      - {series: 'fastpath_pair_drafts_replaced_timestamp_seconds{job="fastpath-pair", instance="a"}', values: 1x65 3930x4 0x5}
-    promql_expr_test:
-      - {eval_time: 65m, expr: 'ALERTS{alertname=~".*Drafts"}', exp_samples: []}
-      - eval_time: 75m
-        expr: count by (alertname) (ALERTS{alertstate="firing", alertname=~".*Drafts"})
-        exp_samples: [{labels: '{alertname="FastpathPairReplacedDrafts"}', value: 1}]
-
-  - name: FastpathPairReplacedDrafts for an hour, also before the first scrape
-    interval: 1m
-    input_series:
-      - {series: 'fastpath_pair_drafts_replaced_timestamp_seconds{job="fastpath-pair", instance="a"}', values: 1x70 4230x10}
-    promql_expr_test:
-      - eval_time: 5m
-        expr: count by (alertname) (ALERTS{alertstate="firing", alertname=~".*Drafts"})
-        exp_samples: [{labels: '{alertname="FastpathPairReplacedDrafts"}', value: 1}]
-      - {eval_time: 65m, expr: 'ALERTS{alertname=~".*Drafts"}', exp_samples: []}
-      - eval_time: 75m
-        expr: count by (alertname) (ALERTS{alertstate="firing", alertname=~".*Drafts"})
-        exp_samples: [{labels: '{alertname="FastpathPairReplacedDrafts"}', value: 1}]
-
   - name: FastpathPairSqlCopyNotCurrent, and no other alert for a daemon without mappings
     interval: 1m
     input_series:

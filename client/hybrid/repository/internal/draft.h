@@ -1,31 +1,34 @@
-// An entity's draft as Fastpath has it: in the item, and in the owed row, which outlives the item.
+// An entity's drafts as Fastpath has them: in the item, or in the owed row, which outlives the
+// item.
 //
 // Threads: any; calls block.
 #pragma once
 
 #include "client/hybrid/repository/internal/entity_type.h"
+#include "partition/model/row_id.h"
 
 namespace fastpath::hybrid::repository {
 
 struct Draft {
-  client::Item item;
+  model::RowId id;
+  client::Item values;               // It may have other attributes too.
+  std::vector<std::string> removed;  // As far as that is pending.
   uint64_t item_version = 0;
-  std::optional<client::OwedRow> owed;  // Read after the item, so it is at least as new.
 
-  uint64_t owed_version() const { return owed ? owed->version : 0; }
-  uint64_t version() const { return std::max(item_version, owed_version()); }
+  // The one rule: drafts count only beside a row with their id, and with no higher version.
+  bool BelongsTo(const client::ProjectedDrafts& row) const {
+    return id.row == row.row && id.saved >= row.saved;
+  }
 };
 
-// A strong read. Empty if the mapping has no drafts.
+// `item` was read before the call. Reads its owed row, which is the newer one if it exists.
+Expected<Draft> WithOwed(const Request& request, client::Item item);
+// A strong read of both.
 Expected<Draft> ReadDraft(const Request& request);
+
 // The values that the draft sets, with NULL for a removal.
 client::Item ValuesOf(const Mapping& mapping, const Draft& draft);
-// The columns that the draft sets. PostgreSQL already has the newest value of the others.
+// The same as columns, with the draft's version.
 Expected<Assignments> ColumnsOf(const EntityTable& table, const Draft& draft);
-
-// Removes the draft of a deleted row, so that a new row with its key does not inherit it. `claim`
-// raises the draft's version in PostgreSQL. kConflict: the draft has changed since it was read.
-Done DiscardDraft(const Request& request, const Draft& draft,
-                  absl::FunctionRef<Expected<std::vector<Rows>>(uint64_t version)> claim);
 
 }  // namespace fastpath::hybrid::repository

@@ -12,8 +12,8 @@
 
 // Never-change: processes of different releases exchange tags.
 //
-//   tag    := digest ("." digest)*     one for each draft, in the order of their names
-//   digest := the first 32 hex digits of the SHA-256 of the encoded value
+//   tag    := (digest ".")+ digest     of each draft in the order of their names, and of the row's
+//   id digest := the first 32 hex digits of the SHA-256 of the encoded value
 
 namespace fastpath::hybrid::repository {
 namespace {
@@ -38,11 +38,14 @@ std::vector<std::string> DraftNames(const Mapping& mapping) {
 
 }  // namespace
 
-std::string DraftTagOf(const Mapping& mapping, const client::Item& values) {
+std::string DraftTagOf(const Mapping& mapping, const std::string& row_id,
+                       const client::Item& values) {
+  if (!mapping.has_drafts()) return "";
   std::vector<std::string> digests;
   for (const std::string& name : DraftNames(mapping)) {
     digests.push_back(DigestOf(model::EncodeValue(ValueOrNull(values, name))));
   }
+  digests.push_back(DigestOf(row_id));
   return absl::StrJoin(digests, ".");
 }
 
@@ -50,7 +53,7 @@ std::string DraftTagAfter(const Mapping& mapping, const std::string& tag,
                           const client::Item& changes) {
   const std::vector<std::string> names = DraftNames(mapping);
   std::vector<std::string> digests = absl::StrSplit(tag, absl::MaxSplits('.', names.size()));
-  if (digests.size() != names.size()) return tag;  // No drafts have this tag.
+  if (digests.size() != names.size() + 1) return tag;  // No drafts have this tag.
   for (size_t i = 0; i < names.size(); ++i) {
     const client::Value* const value = changes.Find(names[i]);
     if (value != nullptr) digests[i] = DigestOf(model::EncodeValue(*value));

@@ -1,5 +1,5 @@
-// A draft's tag names the values of an entity's drafts. It is computed from them and stored
-// nowhere, so it follows every writer: a seed, an SDK or the command line.
+// A draft's tag names an entity's row, and the values of its drafts. It is computed from them and
+// stored nowhere, so it follows every writer: a migration, an SDK or the command line.
 //
 // Thread-safe: no state.
 #pragma once
@@ -11,11 +11,12 @@
 
 namespace fastpath::hybrid::repository {
 
-// A draft with this name tells rows apart by its column's default, and saves by `WithDraftId`.
+// A draft with this name tells saves with equal values apart, by `WithDraftId`.
 inline constexpr char kDraftId[] = "draft_id";
 
 // An absent draft counts as NULL. Empty if the mapping has no drafts.
-std::string DraftTagOf(const Mapping& mapping, const client::Item& values);
+std::string DraftTagOf(const Mapping& mapping, const std::string& row_id,
+                       const client::Item& values);
 // The tag that the drafts of `tag` have after `changes`.
 std::string DraftTagAfter(const Mapping& mapping, const std::string& tag,
                           const client::Item& changes);

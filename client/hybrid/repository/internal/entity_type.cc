@@ -3,6 +3,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/repository/internal/draft_tag.h"
 #include "client/hybrid/rows/memory.h"
+#include "client/hybrid/rows/row_ids.h"
 #include "client/hybrid/state/refill_requests.h"
 
 namespace fastpath::hybrid::repository {
@@ -23,18 +24,13 @@ bool IsKeyValue(const client::Value& value) {
 }
 
 size_t MemoryOf(const Entity& entity) {
-  return MemoryOfItem(entity.values) + entity.draft_tag.size();
+  return MemoryOfItem(entity.values) + entity.draft_tag.size() + entity.row_id.size();
 }
 
 EntityType::EntityType(Stores& stores, const Mapping& mapping, size_t number)
     : mapping(mapping),
       version_attribute(VersionAttributeOf(mapping)),
       cache(stores, mapping, number) {}
-
-bool EntityType::HasAllDrafts(const client::Item& item) const {
-  return std::all_of(mapping.write_behind.begin(), mapping.write_behind.end(),
-                     [&](const AttributeRule& rule) { return item.Find(rule.attribute); });
-}
 
 uint64_t EntityType::VersionIn(const client::Item& values) const {
   const client::Value* const value = values.Find(version_attribute);
@@ -44,15 +40,17 @@ uint64_t EntityType::VersionIn(const client::Item& values) const {
 }
 
 EntityPtr EntityType::MakeEntity(client::Item values, uint64_t item_version, bool only_row) const {
+  std::string row_id = has_drafts() ? RowIdIn(values).row : "";
   std::vector<std::string> hidden;
+  if (has_drafts()) hidden = {model::kRowAttribute, model::kSavedAttribute};
   for (const auto& [name, value] : values) {
     if (value.is(model::Type::kNull) || name == mapping.exists) hidden.push_back(name);
   }
   for (const std::string& name : hidden) values.Apply({{name, std::nullopt}});
   const uint64_t version = VersionIn(values);
-  std::string draft_tag = DraftTagOf(mapping, values);
-  return std::make_shared<Entity>(
-      Entity{std::move(values), version, item_version, only_row, std::move(draft_tag)});
+  std::string draft_tag = DraftTagOf(mapping, row_id, values);
+  return std::make_shared<Entity>(Entity{std::move(values), version, item_version, only_row,
+                                         std::move(draft_tag), std::move(row_id)});
 }
 
 Error EntityType::Invalid(const std::string& what) const {

@@ -13,7 +13,6 @@ struct EntityType {
   EntityType(Stores& stores, const Mapping& mapping, size_t number);
 
   bool has_drafts() const { return !mapping.write_behind.empty(); }
-  bool HasAllDrafts(const client::Item& item) const;
   uint64_t VersionIn(const client::Item& values) const;
   EntityPtr MakeEntity(client::Item values, uint64_t item_version, bool only_row = false) const;
   Error Invalid(const std::string& what) const;
@@ -23,12 +22,11 @@ struct EntityType {
   // Both are set before the first request, unless the mode is kFastpathOnly.
   std::optional<EntityTable> table;
   BindingPtr binding;
-  bool guards_reads = false;  // A read proves that drafts are their row's own (passed_row.h).
+  bool keys_come_back = false;  // As far as the file and the catalogue tell.
   ModeWatch* modes = nullptr;
   std::atomic<Mode> mode{Mode::kFastpathReads};
   std::atomic<EntityType*> shape{this};  // The type whose items serve reads.
   std::atomic<bool> has_snapshot_table{false};
-  std::atomic<bool> origins_denied{false};  // The role lacks a right that rows/origins.h needs.
   EntityCache cache;
 };
 

@@ -22,13 +22,18 @@ Done CheckPrepared(const EntityType& type, const api::Table& table) {
   const auto owed = [&](const AttributeRule& rule) {
     return absl::c_linear_search(table.write_behind().attributes(), rule.attribute);
   };
+  // An item without an id would hide its drafts from this repository.
+  const bool has_ids = table.write_behind().row_ids() && !table.write_behind().adopting();
   if (table.write_behind().items() || table.write_behind().unfed() ||
-      (table.fence_space() != 0 && absl::c_all_of(mapping.write_behind, owed))) {
+      (table.fence_space() != 0 && absl::c_all_of(mapping.write_behind, owed) &&
+       (has_ids || !type.has_drafts()))) {
     return client::Nothing();
   }
-  return Error{ErrorClass::kUnavailable,
-               absl::StrCat("the table ", table.name(), " is not set up for mapping ", mapping.name,
-                            ": start `fastpath-pair run` with the same file first")};
+  return Error{
+      ErrorClass::kUnavailable,
+      absl::StrCat(
+          "the table ", table.name(), " is not set up for mapping ", mapping.name,
+          ": start `fastpath-pair run` with the same file first, and await `fastpath-pair wait`")};
 }
 
 // Unless the file tells, a key can come back if a program supplies any of its columns.
@@ -81,10 +86,10 @@ Done EntityTypes::Bind(EntityType& type, Mode mode, std::optional<Postgres>& pos
     absl::StatusOr<EntityTable> table =
         EntityTable::Read(*postgres, stores_.fastpath, type.mapping);
     if (!table.ok()) return ErrorOf(table.status());
-    const absl::StatusOr<bool> guarded =
-        type.mapping.EndsDrafts() ? KeysComeBack(*postgres, *table) : false;
-    if (!guarded.ok()) return ErrorOf(guarded.status());
-    type.guards_reads = *guarded;
+    const absl::StatusOr<bool> come_back =
+        type.has_drafts() ? KeysComeBack(*postgres, *table) : false;
+    if (!come_back.ok()) return ErrorOf(come_back.status());
+    type.keys_come_back = *come_back;
     type.table.emplace(*std::move(table));
     type.binding = std::make_shared<Binding>(type.table->binding());
   }

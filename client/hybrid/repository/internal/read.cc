@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "client/hybrid/postgres/times.h"
-#include "client/hybrid/repository/internal/passed_row.h"
-#include "client/hybrid/repository/internal/stream_state.h"
+#include "client/hybrid/repository/internal/draft.h"
+#include "client/hybrid/rows/row_ids.h"
 #include "client/hybrid/state/refill_requests.h"
 
 namespace fastpath::hybrid::repository {
@@ -36,7 +36,7 @@ Error ErrorOfRefill(const client::Failure& failure) {
 enum class Wanted : uint8_t {
   kEntity,
   kLatestEntity,
-  kUnproven,  // The latest entity, whose drafts may be those of a deleted row.
+  kBaseOfSave,
 };
 
 // One read of the stores. Drafts move from the item to the owed row to the row, and it reads them
@@ -62,28 +62,24 @@ class Load {
     const bool current = Marked() && wanted_ == Wanted::kEntity &&
                          request_.mode != Mode::kPostgres && HasRowOf(after_) && HasRowOf(own) &&
                          HasRowOf(seen_);
-    if (!type_.HasAllDrafts(values_)) {
-      if (Done read = AddOwed(); !read.ok()) return read.error();
-    }
-    if (current && type_.HasAllDrafts(values_)) {
+    if (current) {
       const bool hot = heat_ == Heat::kRow && stores_.Now() >= stores_.hot_rows_from.load();
       return hot ? FinishWithHotRow() : Finish(true);
     }
 
-    Expected<std::optional<StoredRow>> row = ReadRow(request_.until);
-    if (row.ok() && InDoubt(*row)) {
-      if (wanted_ == Wanted::kUnproven) {
-        AddRow(**row);
-        return Finish(true);
-      }
-      row = ReadWithProof(std::move(**row));
+    if (type_.has_drafts() && !Marked()) {
+      Expected<Draft> owed = WithOwed(request_, {});
+      if (!owed.ok()) return owed.error();
+      owed_ = std::move(*owed);
     }
+    const Expected<std::optional<client::Projection>> row = ReadRow(request_.until);
     if (!row.ok()) return row.error();
     if (request_.mode == Mode::kPostgres) {
       type_.modes->Compare(type_.binding, request_.key,
-                           *row ? std::optional((*row)->projected.values) : std::nullopt);
-    } else if (*row && !Marked() && !only_row_ && own.entity.empty()) {
-      Refill((*row)->projected);
+                           *row ? std::optional((*row)->values) : std::nullopt);
+    } else if (*row && !Marked() && !only_row_ &&
+               (own.entity.empty() || wanted_ == Wanted::kBaseOfSave)) {
+      Refill(**row);
     }
     if (Marked() && (heat_ == Heat::kRow || seen_.version != 0)) NoteIfAhead(*row);
     if (*row) AddRow(**row);
@@ -117,75 +113,13 @@ class Load {
     return client::Nothing();
   }
 
-  Done AddOwed() {
-    const Expected<std::optional<client::OwedRow>> owed = request_.GetOwed();
-    if (!owed.ok()) return owed.error();
-    if (!*owed) return client::Nothing();
-    for (const auto& [name, value] : (*owed)->values) values_.Set(name, value);
-    for (const std::string& name : (*owed)->removed) values_.Set(name, client::Value::Null());
-    return client::Nothing();
-  }
-
-  // A draft that equals its column gives the same answer, whichever row it was saved for.
-  bool InDoubt(const std::optional<StoredRow>& row) const {
-    if (!row || !type_.guards_reads) return false;
-    return std::ranges::any_of(type_.table->fields(), [&](const EntityTable::Field& field) {
-      const client::Value* const draft = field.draft ? values_.Find(field.attribute) : nullptr;
-      return draft != nullptr && !field.Gives(*draft, row->drafts.Find(field.attribute));
-    });
-  }
-
-  // Reads the drafts anew after a proof, and then the row, which must be the proven one.
-  Expected<std::optional<StoredRow>> ReadWithProof(StoredRow before) {
-    const RowSql sql = *request_.Sql();
-    for (int tries = 1; SteadyNow() < request_.until; ++tries) {
-      std::optional<Transaction> transaction;
-      Transaction* const pin = tries >= kTriesWithoutPin ? TryToPin(sql, transaction) : nullptr;
-      const Expected<RowProof> proof = AwaitRowProof(request_, sql, pin, "read");
-      if (!proof.ok()) return proof.error();
-      if (Done read = ReadDraftsAgain(); !read.ok()) return read.error();
-      std::vector<Statement> look{sql.Select()};
-      if (!proof->writer.empty()) look.push_back(sql.Origin(stores_.config.postgres.slot));
-      const auto rows = AskPostgres(request_, pin, std::move(look));
-      if (!rows.ok()) return rows.error();
-      Expected<std::optional<StoredRow>> row = sql.Read(rows->front());
-      if (!row.ok() || pin != nullptr || !InDoubt(*row)) return row;
-      // The columns identify the row if its writer is unknown.
-      const bool same = proof->writer.empty()
-                            ? (*row)->projected.values == before.projected.values &&
-                                  (*row)->drafts == before.drafts
-                            : rows->back().size() > 0 && rows->back().text(0, 0) == proof->writer;
-      if (same) return row;
-      before = std::move(**row);
-    }
-    return Error{ErrorClass::kDeadline,
-                 "cannot read " + type_.mapping.name + ": the row has changed during each try"};
-  }
-
-  // Returns null if the row is gone, or the role may only read it.
-  Transaction* TryToPin(const RowSql& sql, std::optional<Transaction>& transaction) {
-    transaction.emplace(stores_, "read " + type_.mapping.name, request_.until);
-    const auto rows = transaction->Run({sql.Pin(kAnyVersion)});
-    if (rows.ok() && rows->front().size() > 0) return &*transaction;
-    transaction.reset();
-    return nullptr;
-  }
-
-  Done ReadDraftsAgain() {
-    values_ = {};
-    Done read = ReadItem();
-    if (read.ok() && !type_.HasAllDrafts(values_)) read = AddOwed();
-    if (read.ok()) request_.store = Store::kPostgres;
-    return read;
-  }
-
-  // The item is whole, so it answers alone if PostgreSQL does not, or if the row needs a proof.
+  // The item is whole, so it answers alone if PostgreSQL does not.
   Cached FinishWithHotRow() {
-    const Expected<std::optional<StoredRow>> row =
+    const Expected<std::optional<client::Projection>> row =
         ReadRow(std::min(HalfwayTo(request_.until), SteadyNow() + kHotRowPatience));
     // Writes need the same connections, and a read that times out closes them.
-    if (!row.ok()) stores_.hot_rows_from = stores_.Now() + kHotRowPause;
-    if (!row.ok() || InDoubt(*row)) {
+    if (!row.ok()) {
+      stores_.hot_rows_from = stores_.Now() + kHotRowPause;
       request_.store = Store::kFastpath;
       return Finish(true);
     }
@@ -195,15 +129,15 @@ class Load {
   }
 
   // Keeps later reads from going back to the older item. A deletion counts as one more version.
-  void NoteIfAhead(const std::optional<StoredRow>& row) {
+  void NoteIfAhead(const std::optional<client::Projection>& row) {
     if (!row && seen_.deleted) return;
     const uint64_t known = std::max(type_.VersionIn(values_), seen_.version);
-    const uint64_t version = row ? type_.VersionIn(row->projected.values) : known + 1;
+    const uint64_t version = row ? type_.VersionIn(row->values) : known + 1;
     if (version <= known) return;
     type_.cache.NoteSeenRow(request_.key, {.version = version, .deleted = !row});
   }
 
-  Expected<std::optional<StoredRow>> ReadRow(Instant limit) {
+  Expected<std::optional<client::Projection>> ReadRow(Instant limit) {
     const Expected<RowSql> sql = request_.Sql();
     if (!sql.ok()) return sql.error();
     request_.store = Store::kPostgres;
@@ -215,22 +149,31 @@ class Load {
   }
 
   // The row decides the projected attributes. All others that Fastpath has stay.
-  void AddRow(const StoredRow& row) {
-    for (const std::string& name : row.projected.owned) {
-      const client::Value* const value = row.projected.values.Find(name);
+  void AddRow(const client::Projection& row) {
+    for (const std::string& name : row.owned) {
+      const client::Value* const value = row.values.Find(name);
       values_.Set(name, value != nullptr ? *value : client::Value::Null());
     }
-    for (const auto& [name, value] : row.drafts) {
-      if (values_.Find(name) == nullptr) values_.Set(name, value);
-    }
+    if (row.drafts) AddDrafts(*row.drafts);
     values_.Set(type_.mapping.key[0].attribute, request_.key.partition);
     if (request_.key.sort) values_.Set(type_.mapping.key[1].attribute, *request_.key.sort);
+  }
+
+  void AddDrafts(const client::ProjectedDrafts& row) {
+    if (Draft{RowIdIn(values_)}.BelongsTo(row)) return;
+    const client::Item& drafts = owed_.BelongsTo(row) ? owed_.values : row.values;
+    for (const std::string& name : row.names) {
+      const client::Value* const value = drafts.Find(name);
+      values_.Set(name, value != nullptr ? *value : client::Value::Null());
+    }
+    values_.Set(model::kRowAttribute, client::Value::String(row.row));
   }
 
   // A query cannot know its row's position: a commit is in the log before queries see it. So the
   // row gets the lowest position, and never replaces a row from the pair. If Fastpath refuses it,
   // the daemon reads the row at an exact position. After a failure the next miss tries again.
-  void Refill(const client::Projection& row) {
+  void Refill(client::Projection row) {
+    if (row.drafts) row.drafts->copy = true;
     const client::Value* const expiry = row.values.Find(type_.mapping.ttl_attribute());
     if (expiry != nullptr && expiry->number() <= model::Number::FromInt(NowS())) return;
     const Instant until = std::min(request_.until, SteadyNow() + kRefillPatience);
@@ -261,6 +204,7 @@ class Load {
   const Instant begun_ = stores_.Now();
   WriteToken seen_;
   client::Item values_;
+  Draft owed_;  // It is read only if the item has no id.
   uint64_t item_version_ = 0;
   bool only_row_ = false;
 };
@@ -274,8 +218,7 @@ Cached EntryOf(EntityPtr entity, uint64_t item_version, Instant read_at) {
 
 bool IsWhole(const Request& request, const client::Item& item) {
   if (FastpathLeads(request.mode)) return true;
-  return request.mode == Mode::kFastpathReads && HasRow(request.type.binding->mapping, item) &&
-         request.type.HasAllDrafts(item);
+  return request.mode == Mode::kFastpathReads && HasRow(request.type.binding->mapping, item);
 }
 
 std::optional<EntityPtr> FindEntity(Stores& stores, const EntityType& type, const client::Key& key,
@@ -320,8 +263,8 @@ Expected<EntityPtr> ReadLatest(Request& request) {
   return ReadEntity(request, {}, {.latest = true});
 }
 
-Expected<EntityPtr> ReadUnproven(Request& request) {
-  Expected<Cached> entry = Load(request, {}, Wanted::kUnproven, Heat::kNone).Run();
+Expected<EntityPtr> ReadForSave(Request& request) {
+  Expected<Cached> entry = Load(request, {}, Wanted::kBaseOfSave, Heat::kNone).Run();
   if (!entry.ok()) return entry.error();
   return std::static_pointer_cast<const Entity>(std::move(entry->value));
 }

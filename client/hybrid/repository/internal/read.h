@@ -1,5 +1,4 @@
-// Reads one entity: from the cache, else from its item, else from its owed row and its row. If
-// keys can come back, a row gets drafts only if they are known to be its own (passed_row.h).
+// Reads one entity: from the cache, else from its item, else from its owed row and its row.
 //
 // Threads: any; calls block.
 #pragma once
@@ -17,8 +16,8 @@ std::optional<EntityPtr> FindEntity(Stores& stores, const EntityType& type, cons
                                     Instant now);
 // From the stores that lead its attributes.
 Expected<EntityPtr> ReadLatest(Request& request);
-// The same without a wait, so its drafts may be those of a deleted row. No caller may see them.
-Expected<EntityPtr> ReadUnproven(Request& request);
+// The same before a save. It also refills the item of a row that this process has just written.
+Expected<EntityPtr> ReadForSave(Request& request);
 
 // Whether the item alone tells the whole entity.
 bool IsWhole(const Request& request, const client::Item& item);

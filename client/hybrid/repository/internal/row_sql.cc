@@ -4,7 +4,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "client/hybrid/rows/origins.h"
 
 namespace fastpath::hybrid::repository {
 namespace {
@@ -39,8 +38,9 @@ std::string RowSql::VersionName() const {
 // Unmapped columns are not read: they may be large, secret, or dropped by now.
 std::string RowSql::Columns() const {
   std::vector<std::string> names(table_->relation().columns.size(), "NULL");
-  for (const size_t column : table_->key_columns()) names[column] = Name(column);
-  for (const EntityTable::Field& field : table_->fields()) names[field.column] = Name(field.column);
+  for (size_t column = 0; column < names.size(); ++column) {
+    if (table_->binding().mapping.Needs(column)) names[column] = Name(column);
+  }
   return absl::StrJoin(names, ", ");
 }
 
@@ -132,72 +132,8 @@ Statement RowSql::Pin(uint64_t seen) const {
   return statement;
 }
 
-std::string RowSql::OriginKey(Statement& statement) const {
-  std::string key = VersionKey(statement);
-  statement.parameters.front() = OriginTarget(table_->mapping());
-  return key;
-}
-
-// All transactions before a slot's catalog_xmin have ended before its acknowledged position. The
-// age of 0 is the highest, and an age far below zero has wrapped around.
-Statement RowSql::Origin(const std::string& slot) const {
-  Statement statement;
-  const std::string key = OriginKey(statement);
-  const std::string slot_name = Parameter(statement, slot);
-  statement.sql = absl::StrCat(
-      "SELECT writer, origin, NOT EXISTS (SELECT FROM pg_catalog.pg_get_replication_slots() s "
-      "WHERE s.slot_name = ",
-      slot_name,
-      " AND s.confirmed_flush_lsn IS NOT NULL AND s.wal_status <> 'lost' "
-      "AND pg_catalog.age(origin) BETWEEN -100000000 AND pg_catalog.age(s.catalog_xmin)) "
-      "FROM (SELECT had.xmin, coalesce((SELECT kept.version::text::xid "
-      "FROM fastpath_pair.versions kept WHERE (kept.target, kept.key) = (",
-      key, ") AND kept.xmin = had.xmin), had.xmin) FROM ", QuotedTable(table_->relation()), " had",
-      Where(statement, kAnyVersion), ") found (writer, origin)");
-  return statement;
-}
-
-Statement RowSql::KeepOrigin(uint64_t seen) const {
-  Statement statement;
-  const std::string key = OriginKey(statement);
-  statement.sql = absl::StrCat(
-      "INSERT INTO fastpath_pair.versions AS kept SELECT ", key, ", had.xmin::text::bigint FROM ",
-      QuotedTable(table_->relation()), " had", Where(statement, seen),
-      " FOR NO KEY UPDATE ON CONFLICT (target, key) DO UPDATE SET version = CASE "
-      "WHEN kept.xmin::text::bigint = excluded.version THEN kept.version ELSE excluded.version "
-      "END WHERE kept.version >= 0");
-  return statement;
-}
-
-Statement RowSql::ClearOrigin() const {
-  Statement statement;
-  statement.sql = absl::StrCat("INSERT INTO fastpath_pair.versions VALUES (", OriginKey(statement),
-                               ", 0) ON CONFLICT (target, key) DO UPDATE SET version = 0");
-  return statement;
-}
-
-std::string RowSql::VersionKey(Statement& statement) const {
-  statement.parameters = {key_.table, KeyValueText(key_.partition)};
-  if (key_.sort) statement.parameters.emplace_back(KeyValueText(*key_.sort));
-  return key_.sort ? "$1, ARRAY[$2, $3]" : "$1, ARRAY[$2]";
-}
-
-Statement RowSql::Claim(uint64_t version) const {
-  Statement statement;
-  statement.sql = "SELECT fastpath_pair.claim(" + VersionKey(statement);
-  absl::StrAppend(&statement.sql, ", ", Parameter(statement, version), ")");
-  return statement;
-}
-
-Statement RowSql::Claimed() const {
-  Statement statement;
-  statement.sql = absl::StrCat("SELECT version FROM fastpath_pair.versions WHERE (target, key) = (",
-                               VersionKey(statement), ")");
-  return statement;
-}
-
-Expected<std::optional<StoredRow>> RowSql::Read(const Rows& rows) const {
-  if (rows.size() == 0) return std::optional<StoredRow>();
+Expected<std::optional<client::Projection>> RowSql::Read(const Rows& rows) const {
+  if (rows.size() == 0) return std::optional<client::Projection>();
   const std::string& name = table_->mapping().name;
   if (rows.size() > 1) {
     return Error{ErrorClass::kInternal, absl::StrCat("several rows of ", name, " have this key")};
@@ -210,9 +146,7 @@ Expected<std::optional<StoredRow>> RowSql::Read(const Rows& rows) const {
                  absl::StrCat("write the key of ", name, " as PostgreSQL prints it: ",
                               table_->binding().mapping.RowNames(change).front())};
   }
-  absl::StatusOr<client::Item> drafts = table_->DraftsOf(change.now);
-  if (!drafts.ok()) return ErrorOf(drafts.status());
-  return std::optional(StoredRow{std::move(projected->front()), *std::move(drafts)});
+  return std::optional(std::move(projected->front()));
 }
 
 client::Item RowSql::KeyAttributes() const {

@@ -18,11 +18,6 @@ struct Assignment {
 };
 using Assignments = std::map<size_t, Assignment>;  // By the index in the relation's columns.
 
-struct StoredRow {
-  client::Projection projected;  // At the lowest position.
-  client::Item drafts;
-};
-
 class RowSql {
  public:
   // `key`: the item's. kInvalid: no row can have it.
@@ -37,18 +32,8 @@ class RowSql {
   Statement Lock(uint64_t seen) const;
   Statement Pin(uint64_t seen) const;  // It blocks a DELETE, but no ordinary UPDATE.
 
-  // Returns the row's xmin, its origin (rows/origins.h), and whether the replication slot can bring
-  // no earlier DELETE.
-  Statement Origin(const std::string& slot) const;
-  Statement KeepOrigin(uint64_t seen) const;  // Run it before the row's UPDATE.
-  Statement ClearOrigin() const;
-
-  // On the version of the row's drafts (write_behind/versions.h): locks and raises it; reads it.
-  Statement Claim(uint64_t version) const;
-  Statement Claimed() const;
-
-  // Nothing: the result has no row.
-  Expected<std::optional<StoredRow>> Read(const Rows& rows) const;
+  // Returns the row at the lowest position. Nothing: the result has no row.
+  Expected<std::optional<client::Projection>> Read(const Rows& rows) const;
   // Projected attributes of the key's columns, such as `id` beside the key "ORDER#{id}".
   client::Item KeyAttributes() const;
 
@@ -59,8 +44,6 @@ class RowSql {
   std::string VersionName() const;
   std::string Columns() const;
   std::string Where(Statement& statement, uint64_t seen) const;
-  std::string VersionKey(Statement& statement) const;
-  std::string OriginKey(Statement& statement) const;
 
   const EntityTable* table_;
   client::Key key_;

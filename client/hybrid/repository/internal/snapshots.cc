@@ -5,13 +5,15 @@
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/postgres/times.h"
-#include "client/hybrid/repository/internal/passed_row.h"
+#include "client/hybrid/repository/internal/await_pair.h"
 #include "client/hybrid/repository/internal/read.h"
-#include "client/hybrid/repository/internal/stream_state.h"
+#include "client/hybrid/repository/internal/transaction.h"
 #include "client/hybrid/rows/births.h"
 
 namespace fastpath::hybrid::repository {
 namespace {
+
+constexpr char kInsufficientPrivilege[] = "42501";
 
 std::string SnapshotTable(const Request& request) { return SnapshotTableOf(request.key.table); }
 
@@ -86,7 +88,7 @@ Expected<int64_t> ReadBirth(const Request& request) {
   if (!got.ok()) return got.error();
   const Entity birth{std::move(got->item).value_or(client::Item())};
   return std::max(birth.Integer(kBornAt),
-                  request.type.guards_reads ? birth.Integer(kDoubtedAt) : int64_t{0});
+                  request.type.keys_come_back ? birth.Integer(kDoubtedAt) : int64_t{0});
 }
 
 // A DELETE takes its commit's time before others see it. The lock waits for that commit.
@@ -109,7 +111,9 @@ Expected<int64_t> ReadRowTime(Request& request) {
 Expected<int64_t> ReadRowTimeAsAllowed(Request& request) {
   Expected<int64_t> locked = ReadRowTime(request);
   if (locked.ok() || locked.error().sql_state != kInsufficientPrivilege) return locked;
-  const auto rows = AskPostgres(request, nullptr, {{kSelectNowUs}});
+  const auto rows = Await(request.stores.row_gets, [&] {
+    return request.stores.pool.Read({{kSelectNowUs}}, "read the server's clock", request.until);
+  });
   if (!rows.ok()) return rows.error();
   return NumberOf<int64_t>(rows->front().text(0, 0));
 }

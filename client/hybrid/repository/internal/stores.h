@@ -41,7 +41,6 @@ struct Stores {
   Metrics::Series& settlements = metrics.Calls(Store::kPostgres, "settle");
 
   std::atomic<bool> read_only{false};
-  std::atomic<bool> copies_slot{false};      // A call has or awaits a copy of the slot.
   std::atomic<bool> fastpath_silent{false};  // The last read of an item got no answer.
   std::atomic<int64_t> round_trip_us{0};     // A moving average over the reads of items.
   std::atomic<int64_t> query_us{0};          // The same over queries.

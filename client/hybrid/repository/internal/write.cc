@@ -124,7 +124,7 @@ Expected<Saved> SaveEntity(Request& request, const client::Item& changes, uint64
     if (Done ended = EndSnapshotsOfDeleted(request); !ended.ok()) return ended.error();
   }
   if (FastpathLeads(request.mode)) return EditItem(request, changes, seen, {});
-  if (seen == kNewRow) return InsertRow(request, sorted->columns, !sorted->draft.empty());
+  if (seen == kNewRow) return InsertRow(request, sorted->columns);
   return UpdateRow(request, sorted->columns, seen);
 }
 
@@ -132,7 +132,12 @@ Expected<Saved> PublishEntity(Request& request, const client::Item& changes, uin
                               const PublishOptions& options) {
   const EntityType& type = request.type;
   if (Done allowed = CheckWritable(request, seen, false); !allowed.ok()) return allowed.error();
-  if (options.draft_tag) {
+  if (type.has_drafts() && !options.draft_tag) {
+    return type.Invalid(
+        "Publish needs the option draft_tag: the tag of the draft that the editor saw, or "
+        "kNewestDraft");
+  }
+  if (options.draft_tag && *options.draft_tag != kNewestDraft) {
     if (Done named = CheckTag(type, *options.draft_tag); !named.ok()) return named.error();
   }
   Expected<SortedChanges> sorted = Sort(request, changes);

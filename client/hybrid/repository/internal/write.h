@@ -17,7 +17,7 @@ Expected<Saved> PublishEntity(Request& request, const client::Item& changes, uin
 Expected<Saved> DeleteEntity(Request& request, uint64_t seen);
 
 // --- to PostgreSQL: write_row.cc
-Expected<Saved> InsertRow(Request& request, const Assignments& values, bool sets_drafts);
+Expected<Saved> InsertRow(Request& request, const Assignments& values);
 Expected<Saved> UpdateRow(Request& request, const Assignments& values, uint64_t seen);
 Expected<Saved> PublishRow(Request& request, Assignments values, uint64_t seen,
                            const PublishOptions& options);

@@ -1,10 +1,11 @@
 // Writes to Fastpath: drafts, and all writes of an entity that Fastpath leads.
 #include "client/hybrid/postgres/times.h"
+#include "client/hybrid/repository/internal/await_pair.h"
 #include "client/hybrid/repository/internal/draft_tag.h"
-#include "client/hybrid/repository/internal/passed_row.h"
 #include "client/hybrid/repository/internal/read.h"
 #include "client/hybrid/repository/internal/write.h"
 #include "client/hybrid/rows/compare.h"
+#include "client/hybrid/rows/row_ids.h"
 
 namespace fastpath::hybrid::repository {
 namespace {
@@ -32,8 +33,28 @@ Condition RowIs(const EntityType& type, uint64_t seen, const WriteToken& own) {
     const Attr version(PathOf(type.version_attribute));
     return seen == kAnyVersion ? version >= own.version : version == seen;
   }
-  if (type.mapping.exists.empty() || own.version > 0) return {};
-  return client::AttrExists(PathOf(type.mapping.exists));
+  const std::string mark = type.has_drafts() ? model::kRowAttribute : type.mapping.exists;
+  if (mark.empty() || own.version > 0) return {};
+  return client::AttrExists(PathOf(mark));
+}
+
+// On an item without an id, Fastpath has the pair bring the row, and tests the condition again.
+Condition IsNoOtherRow(const Entity& entity) {
+  if (entity.row_id.empty()) return {};
+  const Attr id(model::kRowAttribute);
+  return id == entity.row_id || id.NotExists();
+}
+
+// A save on the item of the key's former row would end with that row.
+Done AwaitEndOfFormerRow(const Request& request, const client::Item& item, const Entity& entity) {
+  const std::string id = RowIdIn(item).row;
+  if (id.empty() || id == entity.row_id) return client::Nothing();
+  const Done passed = AwaitPairOfKey(request);
+  if (passed.ok()) return passed;
+  Error error = passed.error();
+  error.message = "cannot save a draft of " + request.type.mapping.name +
+                  ": its item still shows a former row, and " + error.message;
+  return error;
 }
 
 // With a ticket, the new item goes into the cache.
@@ -93,12 +114,18 @@ Expected<bool> RowStillHas(Request& request, uint64_t seen) {
 
 // The item may only be late or expired, so the row decides.
 Expected<Saved> ApplyIfRowAgrees(Request& request, const client::Update& update, uint64_t seen) {
-  const Expected<EntityPtr> row = ReadUnproven(request);
+  const Expected<client::GetAnswer> got = request.GetItem(request.until);
+  if (!got.ok()) return got.error();
+  const Expected<EntityPtr> row = ReadForSave(request);
   if (!row.ok()) return row.error();
   if (!*row || (seen != kAnyVersion && (*row)->version != seen))
     return ExplainMismatch(request, seen);
-  Condition not_newer;
-  if (seen != kAnyVersion) not_newer = !(Attr(PathOf(request.type.version_attribute)) > seen);
+  if (Done ended = AwaitEndOfFormerRow(request, got->item.value_or(client::Item()), **row);
+      !ended.ok())
+    return ended.error();
+  Condition not_newer = IsNoOtherRow(**row);
+  if (seen != kAnyVersion)
+    not_newer = std::move(not_newer) && !(Attr(PathOf(request.type.version_attribute)) > seen);
   Expected<Saved> saved = Apply(request, update, std::move(not_newer), std::nullopt);
   if (saved.is(ErrorClass::kConflict)) return ExplainMismatch(request, seen);
   if (saved.ok()) saved->version = (*row)->version;
@@ -117,23 +144,10 @@ client::Update UpdateOfDrafts(const client::Item& changes) {
 Condition TellsDrafts(const Request& request, const client::Item& item) {
   const EntityType& type = request.type;
   if (FastpathLeads(request.mode)) return item.empty() ? Condition() : ItemIs(type, kAnyVersion);
-  // Otherwise the column may have a draft that the item lacks.
-  const bool absent_is_null = type.mapping.Seeds() && type.mapping.ttl_attribute().empty();
-  const bool tells = request.mode != Mode::kPostgres && HasRow(type.binding->mapping, item) &&
-                     (absent_is_null || type.HasAllDrafts(item)) &&
-                     !type.cache.OwnWrite(request.key).deleted;
-  const std::string& mark =
-      type.mapping.exists.empty() ? type.version_attribute : type.mapping.exists;
-  return tells && item.Find(mark) != nullptr ? client::AttrExists(PathOf(mark)) : Condition();
-}
-
-// A draft that is saved before the pair has had its row may be held as a deleted row's.
-Done AwaitRowForDraft(const Request& request) {
-  if (!request.type.guards_reads) return client::Nothing();
-  const Expected<RowSql> sql = request.Sql();
-  if (!sql.ok()) return sql.error();
-  const Expected<RowProof> proof = AwaitRowProof(request, *sql, nullptr, "save a draft of");
-  return proof.ok() ? Done(client::Nothing()) : proof.error();
+  const std::string id = RowIdIn(item).row;
+  const bool tells =
+      request.mode != Mode::kPostgres && !id.empty() && !type.cache.OwnWrite(request.key).deleted;
+  return tells ? Attr(model::kRowAttribute) == id : Condition();
 }
 
 // The entity on which an autosave builds.
@@ -158,22 +172,24 @@ Expected<Base> ReadBase(Request& request, absl::FunctionRef<bool(const EntityPtr
 
   Request brief = request;
   if (shown != nullptr) brief.until -= (request.until - SteadyNow()) / 2;
-  Expected<EntityPtr> latest = ReadUnproven(brief);
+  Expected<EntityPtr> latest = ReadForSave(brief);
   request.store = brief.store;
   if (!latest.ok()) {
     const bool behind = shown && shown->version < request.type.cache.OwnWrite(request.key).version;
     return shown && !behind && latest.error().retryable() ? OtherDraft(request, shown)
                                                           : latest.error();
   }
-  if (!named(*latest)) latest = ReadLatest(request);
-  if (!latest.ok() || !named(*latest)) return OtherDraft(request, latest);
-  if (Done known = AwaitRowForDraft(request); !known.ok()) return known.error();
-  return Base{*latest, DraftsAre(mapping, (*latest)->values, item)};
+  if (!named(*latest)) return OtherDraft(request, latest);
+  const Entity& entity = **latest;
+  if (Done ended = AwaitEndOfFormerRow(request, item, entity); !ended.ok()) return ended.error();
+  const bool own_item = RowIdIn(item).row == entity.row_id;
+  return Base{*latest, IsNoOtherRow(entity) &&
+                           DraftsAre(mapping, entity.values, own_item ? item : client::Item())};
 }
 
 // For an entity that Fastpath leads. The condition holds while its item has the named draft.
 Expected<Condition> ItemHasDraft(Request& request, const std::optional<std::string>& draft_tag) {
-  if (!draft_tag) return Condition();
+  if (!draft_tag || *draft_tag == kNewestDraft) return Condition();
   Expected<Base> base = ReadBase(
       request, [&](const EntityPtr& entity) { return entity && entity->draft_tag == *draft_tag; });
   if (!base.ok()) return base.error();
@@ -244,7 +260,7 @@ Expected<Saved> EditItem(Request& request, const client::Item& changes, uint64_t
   Expected<Condition> has_draft = ItemHasDraft(request, options.draft_tag);
   if (!has_draft.ok()) return has_draft.error();
   Expected<Saved> saved = ApplyToLeader(request, update, seen, std::move(*has_draft));
-  if (saved.ok() && seen == kNewRow) saved->draft_tag = DraftTagOf(type.mapping, changes);
+  if (saved.ok() && seen == kNewRow) saved->draft_tag = DraftTagOf(type.mapping, "", changes);
   // A reader that has missed the change of the leader must not take the old row for this write.
   if (saved.ok()) saved->token.version = std::max<uint64_t>(saved->version, 1);
   return saved;

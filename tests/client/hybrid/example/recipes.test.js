@@ -7,8 +7,9 @@ import { DynamoDBServiceException } from "@aws-sdk/client-dynamodb";
 import { allow, autosave, create, fastpath, once, postgres, publish, read, remove, save, signIn, signOut, userOf } from "./recipes.js";
 
 postgres.options.allowExitOnIdle = true;
-const SEED = { text: "first", id: "seed" };
-const FIRST = { title: "Title", state: "draft", published: "", draft: SEED, version: 1 };
+const rowIds = new Map();
+const seed = (key) => ({ text: "first", row: rowIds.get(key) });
+const first = (key) => ({ title: "Title", state: "draft", published: "", draft: seed(key), version: 1 });
 const recordKey = (key) => ({ id: `once#${createHash("sha256").update("ada").digest("hex")}#${key}` });
 const many = (count, call) => Array.from({ length: count }, call);
 const row = async ({ id }) => (await postgres.query("SELECT * FROM proposals WHERE id = $1", [id])).rows[0];
@@ -19,8 +20,9 @@ async function eventually(holds) {
 
 async function insert() {
   const key = { team: "o'brien, \"{x}\"", id: randomUUID() };
-  await postgres.query("INSERT INTO proposals (team, id, title, editor, draft, draft_id) VALUES ($1, $2, 'Title', 'ada', 'first', 'seed')",
+  await postgres.query("INSERT INTO proposals (team, id, title, editor, draft) VALUES ($1, $2, 'Title', 'ada', 'first')",
     [key.team, key.id]);
+  rowIds.set(key, (await row(key)).row_id);
   return key;
 }
 
@@ -39,17 +41,9 @@ async function readFresh(key) {
   return found;
 }
 
-async function createFresh(...values) {
-  let version;
-  await eventually(() => create(...values).then((result) => { version = result; return true; }, (error) => {
-    assert.equal(error.name, "NotFreshException");
-  }));
-  return version;
-}
-
 async function projectedRow() {
   const key = await insert();
-  assert.deepEqual(await readFresh(key), { ...FIRST, mayBeOld: false });
+  assert.deepEqual(await readFresh(key), { ...first(key), mayBeOld: false });
   return key;
 }
 
@@ -76,14 +70,14 @@ test("without the daemon, writes go on and read asks PostgreSQL", async () => {
   const key = await projectedRow();
   let draft;
   await withoutDaemon(async () => {
-    draft = await autosave(key, "final", SEED);
+    draft = await autosave(key, "final", seed(key));
     assert.equal(await publish(key, "final", 1), 2);
     draft = await autosave(key, "newer", draft);
-    await assert.rejects(autosave(key, "on the old row", SEED), { theirs: draft });
-    assert.deepEqual(await read(key), { ...FIRST, state: "published", published: "final", version: 2, mayBeOld: true });
+    await assert.rejects(autosave(key, "on the old row", seed(key)), { theirs: draft });
+    assert.deepEqual(await read(key), { ...first(key), state: "published", published: "final", version: 2, mayBeOld: true });
     assert.equal(await read({ team: "demo", id: "none" }), undefined);
   });
-  assert.deepEqual(await readFresh(key), { ...FIRST, state: "published", published: "final", draft, version: 2, mayBeOld: false });
+  assert.deepEqual(await readFresh(key), { ...first(key), state: "published", published: "final", draft, version: 2, mayBeOld: false });
   await eventually(async () => (await row(key)).draft === "newer");
 });
 
@@ -91,23 +85,22 @@ test("read hides no other refusal", () => assert.rejects(read({ team: "demo", id
 
 test("an autosave is read from Fastpath, and reaches PostgreSQL", async () => {
   const key = await projectedRow();
-  assert.ok(await autosave(key, "it's '); -- ü", SEED));
+  assert.ok(await autosave(key, "it's '); -- ü", seed(key)));
   assert.equal((await readFresh(key)).draft.text, "it's '); -- ü");
   await eventually(async () => (await row(key)).draft === "it's '); -- ü");
-  await assert.rejects(autosave(key, "a\0b", SEED), RangeError);
+  await assert.rejects(autosave(key, "a\0b", seed(key)), RangeError);
 });
 
 test("one of many editors wins, and the others get its text", async () => {
   const key = await projectedRow();
-  const outcomes = await Promise.allSettled(many(8, (_, index) => autosave(key, `text ${index}`, SEED)));
+  const outcomes = await Promise.allSettled(many(8, (_, index) => autosave(key, `text ${index}`, seed(key))));
   const { draft } = await readFresh(key);
   assert.equal(outcomes.filter((each) => each.value).length, 1);
   for (const { value, reason } of outcomes) assert.deepEqual(value ?? reason.theirs, draft);
-  assert.deepEqual(await autosave(key, draft.text, SEED), draft); // As after a lost answer.
+  assert.deepEqual(await autosave(key, draft.text, seed(key)), draft); // As after a lost answer.
   await save(key, "Renamed", 1);
   await readFresh(key);
-  const undone = await autosave(key, SEED.text, draft);
-  await assert.rejects(autosave(key, draft.text, SEED), { theirs: undone });
+  const undone = await autosave(key, "first", draft);
   await fastpath.update({ TableName: "proposals", Key: key, UpdateExpression: "SET draft = :text", ExpressionAttributeValues: { ":text": "forced" } });
   await assert.rejects(autosave(key, "mine", undone), { theirs: { ...undone, text: "forced" } });
 });
@@ -128,30 +121,30 @@ test("one of many publishers wins", async () => {
 test("a deleted proposal leaves no item, published or not, and takes no autosave", async () => {
   for (const published of [0, 1, 0, 1]) {
     const key = await projectedRow();
-    await autosave(key, "secret", SEED);
+    await autosave(key, "secret", seed(key));
     if (published) await publish(key, "secret", 1);
     assert.equal(await remove(key, 7), undefined);
     assert.ok(await remove(key, 1 + published));
     assert.equal(await readFresh(key), undefined);
-    await assert.rejects(autosave(key, "more", SEED), { theirs: undefined, message: /deleted/ });
+    await assert.rejects(autosave(key, "more", seed(key)), { theirs: undefined, message: /deleted/ });
     assert.equal((await fastpath.get({ TableName: "proposals", Key: key })).Item, undefined);
   }
 });
 
 test("a new owner of a key gets no old draft, also after the daemon was down", async () => {
   const key = await projectedRow();
-  assert.equal(await createFresh(key, "Mine", "grace"), undefined);
+  assert.equal(await create(key, "Mine", "grace"), undefined);
+  let version;
   await withoutDaemon(async () => {
-    const secret = await autosave(key, "secret", SEED);
+    const secret = await autosave(key, "secret", seed(key));
     assert.ok(await remove(key, 1));
     assert.ok(await autosave(key, "late secret", secret));
-    await assert.rejects(create(key, "Mine", "grace"), { name: "NotFreshException" });
-    assert.equal(await row(key), undefined);
+    version = await create(key, "Mine", "grace");
+    await assert.rejects(autosave(key, "too early", (await read(key)).draft), { theirs: undefined, message: /not copied/ });
   });
-  const version = await createFresh(key, "Mine", "grace");
   const found = await readFresh(key);
-  assert.deepEqual(found, { ...FIRST, title: "Mine", draft: { text: "", id: (await row(key)).draft_id }, version, mayBeOld: false });
-  await assert.rejects(autosave(key, "from an old tab", { ...SEED, text: "" }), { theirs: found.draft });
+  assert.deepEqual(found, { ...first(key), title: "Mine", draft: { text: "", row: (await row(key)).row_id }, version, mayBeOld: false });
+  await assert.rejects(autosave(key, "from an old tab", { ...seed(key), text: "" }), { theirs: undefined });
   assert.equal((await row(key)).draft, "");
   assert.ok(await autosave(key, "my own", found.draft));
   await eventually(async () => (await row(key)).draft === "my own");
@@ -173,8 +166,8 @@ test("once runs the work once", async () => {
 test("long work keeps its record", async () => {
   const expires = async () => (await fastpath.get({ TableName: "guards", Key: recordKey("long"), ConsistentRead: true })).Item?.expires;
   await once("ada", "long", "request", async () => {
-    const first = await expires();
-    await eventually(async () => await expires() > first);
+    const before = await expires();
+    await eventually(async () => await expires() > before);
     await assert.rejects(once("ada", "long", "request", assert.fail), /under way/);
   }, 6);
 });
@@ -187,13 +180,13 @@ test("a session ends by its time or a sign-out", async () => {
 });
 
 test("an attempt whose record has expired does not replace the next one's result", async () => {
-  const first = await once("ada", "c", "request", async () => {
+  const late = await once("ada", "c", "request", async () => {
     await fastpath.update({ TableName: "guards", Key: recordKey("c"), UpdateExpression: "SET expires = :past",
       ExpressionAttributeValues: { ":past": Math.floor(Date.now() / 1000) - 60 } });
     await once("ada", "c", "request", async () => "second");
     return "first";
   });
-  assert.equal(first, "second");
+  assert.equal(late, "second");
   assert.equal(await once("ada", "c", "request", async () => "third"), "second");
 });
 
@@ -212,12 +205,12 @@ test("read asks PostgreSQL while the node is starting", async (context) => {
   const key = await projectedRow();
   const starting = new DynamoDBServiceException({ name: "ServiceUnavailableException", $fault: "client", $metadata: { httpStatusCode: 503 } });
   context.mock.method(fastpath, "get", () => Promise.reject(starting));
-  assert.deepEqual(await read(key), { ...FIRST, mayBeOld: true });
+  assert.deepEqual(await read(key), { ...first(key), mayBeOld: true });
 });
 
 test("read asks PostgreSQL while the node is frozen", async () => {
   const key = await projectedRow();
   await whileFrozen(process.env.NODE_PID, async () => {
-    assert.deepEqual(await Promise.race([read(key), pause(60000, undefined, { ref: false })]), { ...FIRST, mayBeOld: true });
+    assert.deepEqual(await Promise.race([read(key), pause(60000, undefined, { ref: false })]), { ...first(key), mayBeOld: true });
   });
 });

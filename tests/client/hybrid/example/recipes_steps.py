@@ -49,7 +49,7 @@ def read_fresh(key: dict) -> Any:
 
 
 def create(key: dict, editor: str) -> Any:
-    return once_fresh(lambda: recipes.create(key, "Title", editor))
+    return recipes.create(key, "Title", editor)
 
 
 def row(key: dict) -> dict:
@@ -92,7 +92,7 @@ def with_daemon() -> None:
     check.assertIsNone(read_fresh(DELETED))
     check.assertIsNone(theirs(DELETED, "more", old))
     check.assertEqual(create(DELETED, "ada"), read_fresh(DELETED)["version"])
-    check.assertEqual(theirs(DELETED, "more", old)["text"], "")
+    check.assertIsNone(theirs(DELETED, "more", old))
 
 
 def guards() -> None:
@@ -137,15 +137,15 @@ def without_daemon() -> None:
     found = recipes.read(DELETED)
     check.assertTrue(recipes.remove(DELETED, found["version"]))
     recipes.autosave(DELETED, "late secret", found["draft"])
-    check.assertRaisesRegex(ClientError, r"NotFreshException.*\(no_daemon\)", recipes.create, DELETED, "Mine", "grace")
     check.assertIsNone(recipes.read(DELETED))
+    check.assertTrue(create(DELETED, "grace"))
+    check.assertIsNone(theirs(DELETED, "too early", recipes.read(DELETED)["draft"]))
 
 
 def with_daemon_again() -> None:
     found = read_fresh(EDITED)
     check.assertEqual((found["published"], found["draft"]["text"]), ("final", "newer"))
     eventually(lambda: row(EDITED)["draft"] == "newer")
-    create(DELETED, "grace")
     check.assertEqual((read_fresh(DELETED)["draft"]["text"], row(DELETED)["draft"]), ("", ""))
 
 

@@ -73,14 +73,6 @@ func theirs(_ Draft, err error) any {
 	return err
 }
 
-func create(t *testing.T, store *Store, key Key) (version int64, err error) {
-	eventually(t, func() bool {
-		version, err = store.Create(ctx, key, "Title", "ada")
-		return err == nil || err == ErrTaken
-	})
-	return version, err
-}
-
 func TestWithDaemon(t *testing.T) {
 	store := must(Open(ctx))
 	first := readFresh(t, store)
@@ -96,9 +88,9 @@ func TestWithDaemon(t *testing.T) {
 	for _, unfit := range []string{"a\x00b", "\xff", strings.Repeat("ü", 32001)} {
 		expect(t, theirs(store.Autosave(ctx, bikes, unfit, saved)), ErrUnfit)
 	}
-	_, err = create(t, store, bikes)
+	_, err = store.Create(ctx, bikes, "Title", "ada")
 	expect(t, err, ErrTaken)
-	version := must(create(t, store, Key{"demo", "new"}))
+	version := must(store.Create(ctx, Key{"demo", "new"}, "Title", "ada"))
 	expect(t, must(store.Save(ctx, Key{"demo", "new"}, "Renamed", version)), version+1)
 	expect(t, must(store.Remove(ctx, Key{"demo", "new"}, version+1)), version+1)
 	eventually(t, func() bool {
@@ -124,14 +116,14 @@ func TestWithoutDaemon(t *testing.T) {
 	expect(t, must(store.Publish(ctx, bikes, "second", 2)), int64(3))
 	old := *must(store.Read(ctx, bikes))
 	must(store.Autosave(ctx, bikes, "newer", old.Draft))
-	expect(t, *must(store.Read(ctx, bikes)), Proposal{title, "published", "second", 3, Draft{oddDraft, old.Draft.ID}, true})
+	expect(t, *must(store.Read(ctx, bikes)), Proposal{title, "published", "second", 3, Draft{oddDraft, old.Draft.Row}, true})
 	expect(t, theirs(store.Autosave(ctx, bikes, "on the old row", old.Draft)), "newer")
 	expect(t, must(store.Read(ctx, absent)) == nil, true)
 }
 
 func TestWithDaemonAgain(t *testing.T) {
 	found := readFresh(t, must(Open(ctx)))
-	expect(t, found, Proposal{title, "published", "second", 3, Draft{"newer", found.Draft.ID}, false})
+	expect(t, found, Proposal{title, "published", "second", 3, Draft{"newer", found.Draft.Row}, false})
 }
 
 func TestARetryDoesNotReplaceALaterDraft(t *testing.T) {
@@ -155,7 +147,7 @@ func TestARetryDoesNotReplaceALaterDraft(t *testing.T) {
 func TestWithoutPostgres(t *testing.T) {
 	store := must(Open(ctx))
 	found := must(store.Read(ctx, bikes))
-	expect(t, *found, Proposal{title, "published", "second", 3, Draft{"later", found.Draft.ID}, true})
+	expect(t, *found, Proposal{title, "published", "second", 3, Draft{"later", found.Draft.Row}, true})
 	must(store.Autosave(ctx, bikes, "offline", found.Draft))
 	_, err := store.Read(ctx, absent)
 	expect(t, err != nil, true)

@@ -1,7 +1,6 @@
 """Law 4: an item has its last save for as long as its row lives, and a new row's item has the row's note.
 
 Each row of `notes` has a number for its life, which no other row ever gets. The record of saves goes by that number.
-Only a change of the publication may make a repair blind, and then the replaced save must be kept in PostgreSQL.
 """
 
 import contextlib
@@ -30,7 +29,7 @@ class NotesAdmin(Admin):
         return super().table(among)
 
     def column(self, table, but=()):
-        return super().column(table, (*but, "life", "note"))
+        return super().column(table, (*but, "life", "note", "row_id", "draft_version"))
 
 
 class Saves:
@@ -52,7 +51,7 @@ class Saves:
         key, other = self._admin.random.sample(KEYS, 2)
         life, delete = next(self._numbers), f"DELETE FROM notes WHERE id = {key}"
         self._admin.run(*self._admin.choose([
-            ["UPDATE notes SET note = 'loaded' WHERE note <> 'new'"],
+            ["UPDATE notes SET note = note, row_id = gen_random_uuid(), draft_version = 0"],
             [delete],
             [delete, f"INSERT INTO notes (id, life, note) VALUES ({key}, {life}, 'new')"],
             [delete, f"UPDATE notes SET id = {key}, life = {life}, note = 'new' WHERE id = {other}"]]))
@@ -63,25 +62,11 @@ class Saves:
             return
         rows = self._session.value("SELECT coalesce(json_agg(json_build_array(id, life, note) ORDER BY id), '[]') FROM notes")
         items = {int(item["id"].split()[1]): item.get("note") for item in map(json.loads, self._daemon.items("notes"))}
-        for key, life, note in rows:
-            if items.get(key) == note != self._record.get(life, note) and self._was_told(self._record[life]):
-                self._journal.event("saves", "replaced by a blind repair")
-                self._record[life] = note
         expected = {key: self._record.get(life, "new") for key, life, _ in rows}
         assert items == expected, f"law 4: the items have the notes {items}, and not {expected}"
-        for _, life, note in rows:
-            if self._record.get(life, note) != note:
-                self._journal.event("saves", "kept, although the column differs")
         self._save(self._admin.random.sample(rows, min(len(rows), 2)))
 
-    def _was_told(self, note):
-        return self._admin.twin.changed_publication and self._session.value(
-            f"SELECT count(*) FROM fastpath_pair.ended e WHERE e::text LIKE '%{note}%'")
-
     def _save(self, rows):
-        position = self._session.value("SELECT pg_current_wal_flush_lsn()")
-        pair.eventually("no crash would repeat an INSERT", lambda: self._session.value(
-            f"SELECT bool_or(confirmed_flush_lsn >= '{position}') FROM pg_replication_slots WHERE slot_name = current_database()"))
         for key, life, _ in rows:
             self._record[life] = f"saved {next(self._numbers)}"
             self._journal.event("saves", "made", f"{key}: {self._record[life]}")

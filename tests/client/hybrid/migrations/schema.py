@@ -35,7 +35,8 @@ INSERT INTO events SELECT g % 2, g, g * 5, '{sad,calm}', CASE WHEN g % 5 = 0 THE
 INSERT INTO lines SELECT g % 2, g, g % 9 + 1, 'sku ' || g, 'sad' FROM generate_series(1, 15) g;
 
 -- Only saves.py changes this table.
-CREATE TABLE notes (id int PRIMARY KEY, life int, note text, title text, mood mood);
+CREATE TABLE notes (id int PRIMARY KEY, life int, note text, title text, mood mood,
+  row_id uuid NOT NULL DEFAULT gen_random_uuid(), draft_version bigint NOT NULL DEFAULT 0);
 INSERT INTO notes SELECT g, g, 'new', 'title', 'calm' FROM generate_series(1, 8) g;
 """
 
@@ -91,8 +92,7 @@ MAPPINGS = (
              _source("lines", "order_id", "id sku mood", unique=False)),
             select=CARDS, joins=True),
 )
-NOTES = Mapping("notes", 'from = "public.notes"\nkey = { id = "{id}" }\nwrite_behind = { note = "note" }\nwrite_every_ms = 50\n'
-                         'seed_drafts = true\ndelete_ends_drafts = true', ())
+NOTES = Mapping("notes", 'from = "public.notes"\nkey = { id = "{id}" }\nwrite_behind = { note = "note" }\nwrite_every_ms = 50', ())
 
 
 def key_of(table):

@@ -15,7 +15,7 @@ from stores import eventually, pair  # noqa: E402
 from node import ROOT  # noqa: E402
 
 PAGE = (ROOT / "cluster/manual/postgresql/RESTORING.md").read_text(encoding="utf-8")
-BACK_UP, RESTORE, START, DISOWN, REPAIR = re.findall(r"```sh\n(.*?)```", PAGE, re.S)
+BACK_UP, RESTORE, START, DISOWN = re.findall(r"```sh\n(.*?)```", PAGE, re.S)
 FILE = re.search(r"```toml\n(.*?)```", PAGE, re.S)[1] + """
 [http]
 listen = "${PAIR_LISTEN}"
@@ -28,7 +28,8 @@ key = { id = "{id}" }
 write_behind = { draft = "draft" }
 """
 SCHEMA = """
-CREATE TABLE goods (id int PRIMARY KEY, title text, draft text);
+CREATE TABLE goods (id int PRIMARY KEY, title text, draft text,
+  row_id uuid NOT NULL DEFAULT gen_random_uuid(), draft_version bigint NOT NULL DEFAULT 0);
 INSERT INTO goods VALUES (1, 'lamp', 'seed'), (2, 'desk', 'seed'), (3, 'deleted', 'seed');
 """
 
@@ -118,8 +119,6 @@ class Restoring(stores.Case):
         self.shell(DISOWN)
         self.start_with(START, daemon)
         self.shell("fastpath-pair check")
-        daemon.end()
-        self.start_with(REPAIR, daemon)
         self.check()
         os.environ.update(own[0])
         self.database, self.node = own[1:]

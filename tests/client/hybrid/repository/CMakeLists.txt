@@ -1,7 +1,7 @@
 # The repository: its parts alone, and the whole on real servers, which with_servers.py starts.
 fastpath_test_program(repository_tests 0 fastpath_repository fastpath_pair)
 fastpath_test(hybrid_repository_parts parts_test.cc)
-set(sources reads_test.cc writes_test.cc reused_keys_test.cc defects_test.cc settings_test.cc modes_test.cc fork_test.cc
+set(sources reads_test.cc writes_test.cc defects_test.cc settings_test.cc modes_test.cc fork_test.cc
             snapshots_test.cc editors_test.cc outages_test.cc)
 target_sources(repository_tests PRIVATE ${sources})
 

@@ -59,7 +59,7 @@ TEST(Editors, ATagChangesWithTheDraftOrTheRowAndNeverOtherwise) {
       Must(app->Autosave(key, DraftOf("text"), Latest(app, key)->draft_tag)).draft_tag;
   EXPECT_EQ(Must(app->Autosave(key, DraftOf("text"), tag)).draft_tag, tag);
   Must(app->Save(key, Title("renamed"), 1));
-  Must(app->Publish(key, {}, 2));
+  Must(app->Publish(key, {}, 2, {.draft_tag = kNewestDraft}));
   app.AwaitNothingOwed(key);
   EXPECT_EQ(Latest(app, key)->draft_tag, tag);
   const client::Item expiring = MakeItem({{"draft", "text"}, {"expires", std::time(nullptr) - 5}});
@@ -88,20 +88,17 @@ TEST(Editors, ASaveBetweenTheReadAndTheWriteIsNotOverwritten) {
   EXPECT_EQ(Theirs(bob->Autosave(key, DraftOf("Bob's"), tag)), "Ann's");
 }
 
-TEST(Editors, AKeyGetsNoNewRowWhileItsItemShowsTheDeletedOne) {
+TEST(Editors, ANewRowNeedsNoDaemonAndHasNoDraftOfTheDeletedOne) {
   Process app("stayed");
   const Key key = app.Insert("stayed", 12403);
+  std::string tag;
   {
     const EndedPair ended;
     Must(app->Save(key, DraftOf("secret"), kAnyVersion));
     app.Sql("DELETE FROM stayed WHERE id = 12403");
-    const Expected<Saved> early = app->Save(key, Title("Bob's"), kNewRow, 3000ms);
-    ASSERT_TRUE(!early.ok() && early.error().retryable()) << Told(early);
-    EXPECT_EQ(app.Sql("SELECT title FROM stayed WHERE id = 12403"), "no row");
+    tag = Must(app->Save(key, Title("Bob's"), kNewRow)).draft_tag;
+    EXPECT_EQ(Latest(app, key)->Text("draft"), "");
   }
-  const std::string tag = Must(app->Save(key, Title("Bob's"), kNewRow)).draft_tag;
-  EXPECT_NE(app.ItemOf(key).Text("title"), "first");
-  EXPECT_EQ(Latest(app, key)->Text("draft"), "");
   Must(app->Autosave(key, DraftOf("private"), tag));
   app.AwaitNothingOwed(key);
   EXPECT_EQ(app.Sql("SELECT draft FROM stayed WHERE id = 12403"), "private");
@@ -118,11 +115,34 @@ TEST(Editors, ANewRowsAutosaveStaysOutOfTheDeletedRowsItem) {
     tag = Latest(app, key)->draft_tag;
     const Expected<Saved> early = app->Autosave(key, DraftOf("private"), tag, 3000ms);
     EXPECT_TRUE(!early.ok() && early.error().retryable()) << Told(early);
-    EXPECT_EQ(app.ItemOf(key).Text("title") + " " + app.ItemOf(key).Text("draft"), "first ");
+    EXPECT_EQ(app.ItemOf(key).Text("title") + " " + app.ItemOf(key).Text("draft"), "first seed");
   }
   Must(app->Autosave(key, DraftOf("private"), tag));
   app.AwaitNothingOwed(key);
   EXPECT_EQ(app.Sql("SELECT draft FROM edited WHERE id = 8"), "private");
+}
+
+TEST(Editors, WithoutTheDaemonNoCallGivesANewRowTheDraftOfADeletedOne) {
+  Process app("edited");
+  const Key written = InsertSeeded(app, 21);
+  const Key pending = InsertSeeded(app, 22);
+  const Key updated = InsertSeeded(app, 23);
+  Must(app->Save(written, DraftOf("early"), kAnyVersion));
+  app.AwaitNothingOwed(written);
+  const EndedPair ended;
+  for (const Key& each : {pending, updated}) Must(app->Save(each, DraftOf("late"), kAnyVersion));
+  app.Sql("DELETE FROM edited WHERE id IN (21, 22)");
+  app.Sql("INSERT INTO edited (id, title, draft) VALUES (21, 'new', 'own'), (22, 'new', 'own')");
+  app.Sql("UPDATE edited SET title = 'by SQL' WHERE id = 23");
+  EXPECT_EQ(Latest(app, updated)->Text("draft"), "late");
+  for (const Key& each : {written, pending}) {
+    EXPECT_EQ(Latest(app, each)->Text("draft"), "own");
+    EXPECT_EQ(Theirs(app->Save(each, Title("taken"), kNewRow)), "own");
+    const Saved published =
+        Must(app->Publish(each, Title("newer"), kAnyVersion, {.draft_tag = kNewestDraft}));
+    EXPECT_EQ(Must(app->Get(each, {.after = published.token})).entity->Text("draft"), "own");
+  }
+  EXPECT_EQ(app.Sql("SELECT string_agg(draft, ' ') FROM edited WHERE id IN (21, 22)"), "own own");
 }
 
 TEST(Editors, AColumnWithoutASeedIsNotOverwritten) {

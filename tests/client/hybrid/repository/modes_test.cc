@@ -105,15 +105,15 @@ TEST(RepositoryModes, ReadOnlyModeRefusesEveryWriteAsRetryable) {
   const Key key = app.Insert("proposals", 30);
   Ask("command read-only on");
   for (const Expected<Saved>& refused :
-       {app->Save(key, Title("x"), 1), app->Save(key, DraftOf("x"), 1), app->Publish(key, {}, 1),
-        app->Delete(key, 1)}) {
+       {app->Save(key, Title("x"), 1), app->Save(key, DraftOf("x"), 1),
+        app->Publish(key, {}, 1, {.draft_tag = kNewestDraft}), app->Delete(key, 1)}) {
     EXPECT_THAT(refused, Fails(ErrorClass::kReadOnly, ""));
     EXPECT_TRUE(refused.error().retryable());
   }
   EXPECT_THAT(app->Snapshot(key), Fails(ErrorClass::kReadOnly, ""));
   EXPECT_THAT(app.Read(key, "title"), HasSubstr("first"));
   Ask("command read-only off");
-  Must(app->Publish(key, {}, 1));
+  Must(app->Publish(key, {}, 1, {.draft_tag = kNewestDraft}));
 }
 
 }  // namespace

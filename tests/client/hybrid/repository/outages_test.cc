@@ -50,11 +50,12 @@ TEST(Outages, DraftsGoOnWithoutPostgresAndARestartMakesACommitUnknown) {
     EXPECT_THAT(app->Save(key, DraftOf("unchecked"), 1),
                 Fails(ErrorClass::kUnavailable, "connect"));
     EXPECT_EQ(app.Read(key, "draft", {.max_age = 0ms}), "offline from fastpath");
-    EXPECT_THAT(app->Publish(key, {}, 1), Fails(ErrorClass::kUnavailable, "connect"));
+    EXPECT_THAT(app->Publish(key, {}, 1, {.draft_tag = kNewestDraft}),
+                Fails(ErrorClass::kUnavailable, "connect"));
     Ask("start_postgres");
   });
   EXPECT_THAT(app->Save(key, Title("x"), 1), Fails(ErrorClass::kUnknown, "restarted"));
-  Must(app->Publish(key, {}, 1));
+  Must(app->Publish(key, {}, 1, {.draft_tag = kNewestDraft}));
   EXPECT_EQ(app.Sql("SELECT draft FROM proposals WHERE id = 42"), "offline");
 }
 

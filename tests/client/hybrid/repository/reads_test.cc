@@ -143,7 +143,7 @@ TEST(Reads, AKeyWithAnotherConstantIsAnotherEntitys) {
   const Key other("profiles", "USER#1", "PROFILE#2");
   Must(app->fastpath().Put(
       "profiles",
-      MakeItem({{"PK", "USER#1"}, {"SK", "PROFILE#2"}, {"version", 1}, {"draft", "theirs"}})));
+      MakeItem({{"PK", "USER#1"}, {"SK", "PROFILE#2"}, {"version", 1}, {"text", "theirs"}})));
   const WriteToken token = Must(app->Save(own, Title("mine"), kNewRow)).token;
   const Listed listed = Must(app->Query("profiles", "USER#1", {}, {token}));
   ASSERT_EQ(listed.page->entities.size(), 1);
@@ -153,7 +153,7 @@ TEST(Reads, AKeyWithAnotherConstantIsAnotherEntitys) {
               Fails(ErrorClass::kInvalid, "constant"));
   EXPECT_THAT(app->Delete(other, kAnyVersion), Fails(ErrorClass::kInvalid, "constant"));
   Must(app->Delete(own, kAnyVersion));
-  EXPECT_EQ(app.ItemOf(other).Text("draft"), "theirs");
+  EXPECT_EQ(app.ItemOf(other).Text("text"), "theirs");
 }
 
 TEST(Reads, ASlowQueryDoesNotKeepEntitiesOutOfTheCache) {
@@ -423,7 +423,8 @@ TEST(Reads, OneTraceIdReachesAllStores) {
   const Key key = app.Insert("proposals", 1);
   const client::TraceScope scope("4bf92f35'--");
   Must(app->Publish(key, {}, 1,
-                    {.also = {{"INSERT INTO audit SELECT current_setting('fastpath.trace')"}}}));
+                    {.also = {{"INSERT INTO audit SELECT current_setting('fastpath.trace')"}},
+                     .draft_tag = kNewestDraft}));
   app.AwaitRead(key, "title", "first from cache");
   EXPECT_EQ(app.Sql("SELECT what FROM audit WHERE what LIKE '4bf%'"), "4bf92f35'--");
   EXPECT_EQ(app.Sql("SHOW application_name"), "trace=4bf92f35'--");

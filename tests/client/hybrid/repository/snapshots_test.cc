@@ -50,7 +50,7 @@ TEST(Snapshots, AreNotListedUntilTheDaemonHasHadTheNewRow) {
   EXPECT_EQ(ListedNotes(app, key), "bob ");
 }
 
-TEST(Snapshots, ABlindRepairHidesThoseOfAReplacedRow) {
+TEST(Snapshots, ACopyAfterAGapHidesThoseOfAReplacedRow) {
   Process app("stayed");
   const Key replaced = app.Insert("stayed", 8104), kept = app.Insert("stayed", 8105);
   for (const Key& key : {replaced, kept}) {

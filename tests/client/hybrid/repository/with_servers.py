@@ -23,6 +23,7 @@ PLAIN = ("notes", "unfollowed", "shaped")
 ENDING = {"reused": "false", "reused_fresh": "true", "stayed": "true", "unread": "true"}
 TABLES = "".join(f"CREATE TABLE {name} (id bigint PRIMARY KEY, title text, version bigint NOT NULL DEFAULT 1);"
                  for name in (*PLAIN, "sketch")) + """
+CREATE TABLE edited (LIKE proposals INCLUDING ALL, draft_id uuid DEFAULT gen_random_uuid());
 CREATE TABLE moving (LIKE proposals INCLUDING ALL);
 CREATE TABLE missed (LIKE proposals INCLUDING ALL);
 CREATE TABLE reused (LIKE proposals INCLUDING ALL);
@@ -44,7 +45,6 @@ key = {{ id = "{{id}}" }}
 row_version = "version"
 exists = "has_row"
 protect = false
-seed_drafts = false
 """ + ("" if name in PLAIN else 'write_behind = { draft = "draft" }') for name in (*PLAIN, "moving", "missed")) + """
 [[mapping]]
 name = "shaped_v2"
@@ -63,7 +63,6 @@ name = "profiles"
 from = "public.profiles"
 key = { PK = "USER#{id}", SK = "PROFILE" }
 protect = false
-seed_drafts = false
 row_version = "version"
 write_behind = { draft = "draft" }
 [[mapping]]
@@ -71,8 +70,6 @@ name = "owned"
 from = "public.owned"
 key = { id = "{id}" }
 write_behind = { draft = "draft" }
-seed_drafts = true
-delete_ends_drafts = true
 protect = true
 fresh = true
 [[mapping]]
@@ -80,8 +77,6 @@ name = "numbered"
 from = "public.numbered"
 key = { id = "{id}" }
 write_behind = { draft = "draft" }
-seed_drafts = true
-delete_ends_drafts = true
 [[mapping]]
 name = "cards"
 protect = false
@@ -96,8 +91,6 @@ key = {{ id = "{{id}}" }}
 row_version = "version"
 exists = "has_row"
 write_behind = {{ draft = "draft" }}
-seed_drafts = true
-delete_ends_drafts = true
 protect = true
 fresh = {fresh}
 """ for name, fresh in ENDING.items())
@@ -115,9 +108,9 @@ class Servers:
     def __init__(self, world):
         self.world, self.standby = world, None
         table, mapping = of_manual("sql"), of_manual("toml")
-        world.postgres.run(table.replace("proposals", "edited") + re.sub("draft_id .*?, ", "", table) + TABLES)
-        mappings = (mapping.replace(', draft_id = "draft_id"', "") + "protect = false\nseed_drafts = false\n" + MAPPINGS +
-                    mapping.replace("proposals", "edited"))
+        world.postgres.run(table + TABLES)
+        mappings = (mapping + "protect = false\n" + MAPPINGS +
+                    mapping.replace("proposals", "edited").replace('"draft" }', '"draft", draft_id = "draft_id" }'))
         self.daemon = world.daemon("repository", mappings)
         config = self.daemon.config.read_text(encoding="utf-8")
         self.daemon.config.write_text(config.replace('listen = ""', f'listen = "127.0.0.1:{pair.free_ports(1)}"'), encoding="utf-8")
@@ -136,7 +129,8 @@ class Servers:
         """A right to the key's column starts a repair. Returns once that has ended."""
         begun, ended = f"backfill_needed mapping={table} ", f"mapping_live mapping={table} "
         before = self.daemon.count(begun)
-        self.world.postgres.run(f"GRANT SELECT (id, title, state, body, draft, version), UPDATE ON {table} TO {role}")
+        self.world.postgres.run(
+            f"GRANT SELECT (id, title, state, body, draft, version, row_id, draft_version), UPDATE ON {table} TO {role}")
         pair.eventually("the repair begins", lambda: self.daemon.count(begun) > before)
         pair.eventually("it ends", lambda: ended in self.daemon.log.read_text(encoding="utf-8").rsplit(begun, 1)[1])
 

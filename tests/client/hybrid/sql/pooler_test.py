@@ -46,7 +46,7 @@ class BehindAPooler(stores.Case):
         super().setUp()
         self.pooler = Pooler(self.data / f"{self.database}_pooler", self.postgres)
         self.addCleanup(self.pooler.kill)
-        self.sql("CREATE TABLE goods (id int PRIMARY KEY, draft text)")
+        self.sql(f"CREATE TABLE goods (id int PRIMARY KEY, draft text, {pair.ID_COLUMNS})")
         self.url = f"host=127.0.0.1 port={self.pooler.port} dbname={self.database} user=pair"
         self.session = eventually("the pooler serves", self.first_session)
 
