@@ -1,5 +1,7 @@
 #include "client/hybrid/modes/draft_trigger.h"
 
+#include <libpq-fe.h>
+
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
