@@ -35,7 +35,7 @@ class Case(seeded.Case):
         return made.stderr
 
     def get(self, **key):
-        return fresh_reads.answer(lambda: self.table.get_item(Key=key, ConsistentRead=True).get("Item"))
+        return pair.without_ids(fresh_reads.answer(lambda: self.table.get_item(Key=key, ConsistentRead=True).get("Item")))
 
     def save(self, key, **values):
         self.table.update_item(Key={"id": key}, AttributeUpdates={name: {"Value": value} for name, value in values.items()})
