@@ -59,6 +59,14 @@ std::string UnknownOfReversed(const State& state, bool runs, int64_t now_ms) {
   return runs && now_ms - state.late_watch.made_ms <= kLagLimit_s * 1000 ? "" : kNoRecentLook;
 }
 
+// A watch that is too old is lost already, although only its next look saves that.
+std::string LostWatchOf(const State& state) {
+  if (state.unwatched.starts_with(kLostWatch)) return state.unwatched;
+  const Bookmark& watch = state.late_watch;
+  const bool old = state.pulse.written_ms - watch.made_ms > kPositionsLast_ms;
+  return old && !watch.stream.empty() ? absl::StrCat(kLostWatch, kOldWatch) : "";
+}
+
 bool IsStillVerified(const State& state, int64_t now_ms) {
   const Bookmark& watch = state.target_watch;
   return state.verified() && state.differing == 0 &&
@@ -92,8 +100,8 @@ std::vector<std::string> TroublesOf(const State& state) {
       pulse.written_ms - pulse.current_ms > kLagLimit_s * 1000) {
     all.push_back(absl::StrCat("it lags more than ", kLagLimit_s, " s"));
   }
-  if (state.unwatched.starts_with(kLostWatch)) {
-    all.push_back(state.unwatched + ". A `mirror verify` without differences ends this report");
+  if (const std::string lost = LostWatchOf(state); !lost.empty()) {
+    all.push_back(lost + ". A `mirror verify` without differences ends this report");
   }
   return all;
 }

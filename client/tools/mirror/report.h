@@ -27,6 +27,7 @@ inline constexpr char kNoRecentLook[] =
     "`mirror run` has not read the old source's latest records yet";
 // Never-change: State::unwatched begins so after a watch has failed.
 inline constexpr char kLostWatch[] = "it cannot tell whether the old source was written: ";
+inline constexpr char kOldWatch[] = "no stream of the old source was read for some time";
 
 struct Report {
   // "starting", "copying", "repairing", "following", "finished", "stopped" or "waiting".

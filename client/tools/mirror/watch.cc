@@ -75,8 +75,7 @@ void AdvanceLateWatch(const Sides& sides, const State& known, OwnWrites& own, Lo
   RecordCounts records;
   const bool usable = target.dynamo->timing().now_ms() - watch.made_ms <= kPositionsLast_ms;
   const absl::StatusOr<Verdict> verdict =
-      usable ? look(watch, &records)
-             : absl::DataLossError("no stream of the old source was read for some time");
+      usable ? look(watch, &records) : absl::DataLossError(kOldWatch);
   if (absl::IsCancelled(verdict.status())) return;
   if (!verdict.ok()) {
     const absl::StatusOr<Description> described = Describe(target);

@@ -463,7 +463,11 @@ TEST_F(Mirror, AfterADayAwayItDeletesOnlyWithConsent) {
   EXPECT_EQ(from.calls("BatchWriteItem"), 0);
   to.Put("late");
   EXPECT_EQ(Verify(command->setup, true).value().differing, 1);
-  EXPECT_TRUE(Follow());
+  Start();
+  ASSERT_TRUE(Eventually([&] { return runner->report().state == "following"; }));
+  EXPECT_EQ(from.items(), to.items());
+  // Nothing has watched the old source for that day.
+  EXPECT_THAT(runner->report().trouble, HasSubstr(kLostWatch));
 }
 
 TEST_F(Mirror, ARepairSparesTheLateWritesThatWereFound) {
