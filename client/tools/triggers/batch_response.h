@@ -18,7 +18,7 @@ namespace fastpath::client::triggers {
 // failures in another form, or names an unknown record.
 absl::StatusOr<size_t> CountHandled(const std::string& response, Records event);
 
-// Whether the response has that list with any entry.
+// Whether the response has that list with any entry, or is not JSON and mentions one.
 bool NamesFailures(const std::string& response);
 
 }  // namespace fastpath::client::triggers

@@ -142,6 +142,28 @@ TEST(TriggerResponses, AFailureCountsInAnyCapitalisation) {
   }
 }
 
+TEST(TriggerResponses, OtherMembersDoNotMatter) {
+  const std::string failure = R"("batchItemFailures":[{"itemIdentifier":"12"}])";
+  for (const std::string other :
+       {R"("note":"cut \ud83d")", R"("n":[123456789012345678901234])", R"("\ud83d":1e999)"}) {
+    for (const std::string& both : {other + "," + failure, failure + "," + other}) {
+      EXPECT_EQ(CountHandled("{" + both + "}", Numbered(10, 4)).value_or(0), 2) << both;
+      EXPECT_TRUE(NamesFailures("{" + both + "}")) << both;
+    }
+    EXPECT_EQ(CountHandled("{" + other + "}", Numbered(10, 4)).value_or(0), 4) << other;
+    EXPECT_FALSE(NamesFailures("{" + other + "}")) << other;
+  }
+}
+
+TEST(TriggerResponses, AnUnreadableResponseThatMentionsFailuresFails) {
+  for (const std::string& response :
+       {"log line\n" + FailureAt("12"), "{}\n" + FailureAt("12"), FailureAt("12").substr(0, 40)}) {
+    EXPECT_TRUE(NamesFailures(response)) << response;
+    EXPECT_FALSE(CountHandled(response, Numbered(10, 4)).ok()) << response;
+  }
+  EXPECT_FALSE(NamesFailures("ok"));
+}
+
 TEST(TriggerWebhook, BlamesTheEventOnlyForStatusesThatCanDependOnIt) {
   const auto kind = [](int status) {
     const auto transport = [status](const aws::HttpCall&) { return aws::HttpAnswer{status}; };
