@@ -12,8 +12,15 @@ constexpr int64_t kSilenceIsLagUs = 5'000'000;
 constexpr int64_t kSilenceIsFailureUs = 10'000'000;
 constexpr int64_t kBreakCountsForUs = 15'000'000;  // Longer than the daemon's pauses.
 
+// A break counts for as long as the next stream leaves log unread, however long its attempt takes.
 bool IsStreamStuck(const Counters& c, int64_t now_us) {
-  return now_us - c.broken_us < kBreakCountsForUs && c.broken_us > 0 && c.received <= c.stuck_at;
+  const int64_t idle_until_us = c.unread > c.received ? c.unread_since_us.load() : now_us;
+  return c.broken_us > 0 && c.received <= c.stuck_at &&
+         idle_until_us - c.broken_us < kBreakCountsForUs;
+}
+
+bool IsLongStuck(const Counters& c, int64_t now_us) {
+  return IsStreamStuck(c, now_us) && now_us - c.stuck_since_us >= kFarBehindUs;
 }
 
 }  // namespace
@@ -25,12 +32,13 @@ uint64_t LagMs(const Counters& c, int64_t now_us) {
 }
 
 // By the commit that is being read, by log that PostgreSQL has had for a while and not handed over,
-// or by the time for which nothing is known.
+// by streams that keep breaking, or by the time for which nothing is known.
 uint64_t StreamLagMs(const Counters& c, int64_t now_us) {
   int64_t since_us = now_us;
   if (const int64_t reading = c.reading_since_us; reading > 0 && c.waiting_since_us > 0)
     since_us = reading;
   if (c.unread > c.received) since_us = std::min<int64_t>(since_us, c.unread_since_us);
+  if (IsLongStuck(c, now_us)) since_us = std::min<int64_t>(since_us, c.stuck_since_us);
   const int64_t heard_us = c.heard_us;
   if (c.active && heard_us > 0 && (!c.streaming || now_us - heard_us > kSilenceIsLagUs)) {
     since_us = std::min(since_us, heard_us);
@@ -54,7 +62,7 @@ Health HealthOf(const Counters& c, int64_t now_us) {
     return {false, false,
             absl::StrCat("has no news of PostgreSQL since ", silent_us / 1'000'000, " s")};
   }
-  if (IsStreamStuck(c, now_us) && now_us - c.stuck_since_us >= kFarBehindUs)
+  if (IsLongStuck(c, now_us))
     return {true, false, "its stream keeps breaking at one change: look at the log"};
   const uint64_t stopped = c.mappings_stopped;
   const uint64_t repairing = c.mappings_repairing;
@@ -69,6 +77,8 @@ Health HealthOf(const Counters& c, int64_t now_us) {
         true, false,
         absl::StrCat("mapping ", mapping, " is ", (now_us - since_us) / 1'000'000, " s behind")};
   }
+  if (const uint64_t lag_s = LagMs(c, now_us) / 1000; lag_s >= kFarBehindUs / 1'000'000)
+    return {true, false, absl::StrCat("its stream is ", lag_s, " s behind")};
   return {true, true, "follows"};
 }
 

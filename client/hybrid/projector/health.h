@@ -23,7 +23,7 @@ uint64_t StreamLagMs(const Counters& counters, int64_t now_us);
 
 struct Health {
   bool alive = false;  // The daemon follows PostgreSQL, or stands by.
-  bool well = false;   // And no mapping is stopped, being repaired or far behind.
+  bool well = false;   // And nothing is stopped, being repaired or far behind.
   std::string words;
 };
 Health HealthOf(const Counters& counters, int64_t now_us);

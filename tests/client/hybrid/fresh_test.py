@@ -234,6 +234,9 @@ class Log(fresh_reads.Case):
         pair.eventually("the stream waits for the standby", holds)
         self.sql("UPDATE $t SET price = 77")
         self.assert_fails("lag")
+        for command in ("status", "check"):
+            pair.eventually(f"{command} names the slot", lambda c=command: "no standby reads the slot standby" in "".join(
+                (done := self.daemon.run(c)).stdout + done.stderr))
         self.set_server("synchronized_standby_slots", "")
         self.assert_price(77)
 

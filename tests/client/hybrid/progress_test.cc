@@ -182,6 +182,36 @@ TEST(Progress, AMappingFarBehindIsNotHealthy) {
   EXPECT_TRUE(HealthOf(counters, now_us).alive);
 }
 
+TEST(Progress, AStreamThatPostgresqlHoldsBackIsNotHealthy) {
+  Counters counters;
+  counters.active = counters.streaming = true;
+  const int64_t now_us = counters.heard_us = 2 * kFarBehindUs;
+  counters.unread = 200;
+  counters.unread_since_us = kFarBehindUs;
+  EXPECT_TRUE(HealthOf(counters, now_us - 1).well);
+  EXPECT_FALSE(HealthOf(counters, now_us).well);
+  counters.received = 200;
+  EXPECT_TRUE(HealthOf(counters, now_us).well);
+}
+
+TEST(Progress, AStreamThatKeepsBreakingIsNotHealthyHoweverLongEachAttemptTakes) {
+  constexpr int64_t kSecondUs = 1'000'000;
+  Counters counters;
+  counters.active = counters.streaming = true;
+  counters.received = 100;
+  counters.unread = 200;
+  int64_t now_us = kSecondUs;
+  for (int attempt = 0; attempt < 3; ++attempt, now_us += 20 * kSecondUs) {
+    NoteBrokenStream(counters, now_us);
+    counters.unread_since_us = now_us + kSecondUs;  // Each stream has a new monitor.
+  }
+  counters.heard_us = now_us;
+  EXPECT_FALSE(HealthOf(counters, now_us).well);
+  EXPECT_EQ(StreamLagMs(counters, now_us), 60'000u);
+  counters.unread = 0;  // The database is idle.
+  EXPECT_TRUE(HealthOf(counters, now_us).well);
+}
+
 // Compares with the definition: everything that ends before the confirmed position is written.
 TEST(Progress, NeverPassesAnUnwrittenRow) {
   std::mt19937 random(7);
