@@ -28,6 +28,7 @@ struct Cached {
   bool brief = false;  // It can change without a bust, so it should not be used for long.
   bool keep = true;    // False: only the threads that wait for its read get it.
   Instant until = Instant::max();  // By the steady clock. It must not be used afterwards.
+  int64_t expires_s = INT64_MAX;   // Likewise, in seconds since the Unix epoch.
 };
 
 class Cache {

@@ -1,13 +1,13 @@
 #include "client/hybrid/repository/internal/entity_cache.h"
 
 #include "absl/strings/str_cat.h"
+#include "client/hybrid/postgres/times.h"
 #include "client/hybrid/workers/worker.h"
 #include "partition/model/key.h"
 
 namespace fastpath::hybrid::repository {
 namespace {
 
-constexpr std::chrono::minutes kStreamKeeps{10};
 constexpr std::chrono::seconds kOpenStreamLimit{30};
 constexpr std::chrono::milliseconds kBusyTablePause{50};
 constexpr std::chrono::milliseconds kIdleLag{500};  // A reader that misses nothing can report this.
@@ -21,11 +21,12 @@ int64_t MicrosOf(Instant time) {
   return std::chrono::duration_cast<std::chrono::microseconds>(time.time_since_epoch()).count();
 }
 
+// The table has only one stream, which triggers share. So it keeps its records for the default
+// time.
 Done OpenStream(client::Client& client, const std::string& table) {
   const Instant until = SteadyNow() + kOpenStreamLimit;
   while (true) {
-    const auto set =
-        client.SetStream(table, api::Stream::KEYS_ONLY, kStreamKeeps, TimeLeft(until)).Wait();
+    const auto set = client.SetStream(table, api::Stream::KEYS_ONLY, {}, TimeLeft(until)).Wait();
     if (set.ok()) return client::Nothing();
     if (set.code() != api::TABLE_BUSY || SteadyNow() >= until) return ErrorOfRead(set.failure());
     SleepFor(kBusyTablePause);
@@ -185,6 +186,7 @@ std::chrono::microseconds EntityCache::Lag(Instant now) const {
 }
 
 bool EntityCache::Fresh(const Cached& entry, const ReadOptions& options, Instant now) const {
+  if (entry.expires_s != INT64_MAX && NowS() >= entry.expires_s) return false;
   const CacheTimes& times = mapping_.cache;
   auto limit = entry.value == nullptr ? times.negative : times.slow;
   if (entry.brief || Lag(now) > kLagLimit) limit = std::min(limit, times.fast);

@@ -128,6 +128,7 @@ Expected<Cached> ReadPage(Request& request, client::QueryOptions query,
     entry.brief |= one.store == Store::kPostgres;
     if (*entity == nullptr) continue;
     entry.bytes += MemoryOf(**entity);
+    entry.expires_s = std::min(entry.expires_s, ExpiryOf(request, **entity));
     entry.keep &= !(*entity)->only_row;
     page->entities.push_back(std::move(*entity));
   }

@@ -188,9 +188,9 @@ class Load {
   }
 
   Cached Finish(bool exists) {
-    Cached entry =
-        EntryOf(exists ? type_.MakeEntity(std::move(values_), item_version_, only_row_) : nullptr,
-                item_version_, begun_);
+    Cached entry = EntryOf(
+        request_, exists ? type_.MakeEntity(std::move(values_), item_version_, only_row_) : nullptr,
+        item_version_, begun_);
     entry.keep = !only_row_ && heat_ == Heat::kNone;
     return entry;
   }
@@ -211,9 +211,22 @@ class Load {
 
 }  // namespace
 
-Cached EntryOf(EntityPtr entity, uint64_t item_version, Instant read_at) {
-  const size_t bytes = entity ? MemoryOf(*entity) : 0;
-  return {std::move(entity), bytes, item_version, read_at};
+Cached EntryOf(const Request& request, EntityPtr entity, uint64_t item_version, Instant read_at) {
+  Cached entry{.version = item_version, .read_at = read_at};
+  if (!entity) return entry;
+  entry.bytes = MemoryOf(*entity);
+  entry.expires_s = ExpiryOf(request, *entity);
+  entry.value = std::move(entity);
+  return entry;
+}
+
+// An entity whose time is not a whole second is never served from the cache.
+int64_t ExpiryOf(const Request& request, const Entity& entity) {
+  if (!FastpathLeads(request.mode)) return INT64_MAX;
+  const client::Value* const expiry = entity.values.Find(request.type.mapping.ttl_attribute());
+  if (expiry == nullptr || !expiry->is(model::Type::kNumber)) return INT64_MAX;
+  int64_t expires_s = 0;
+  return expiry->number().ToInt64(expires_s) ? expires_s : 0;
 }
 
 bool IsWhole(const Request& request, const client::Item& item) {

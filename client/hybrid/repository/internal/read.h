@@ -21,6 +21,9 @@ Expected<EntityPtr> ReadForSave(Request& request);
 
 // Whether the item alone tells the whole entity.
 bool IsWhole(const Request& request, const client::Item& item);
-Cached EntryOf(EntityPtr entity, uint64_t item_version, Instant read_at);
+Cached EntryOf(const Request& request, EntityPtr entity, uint64_t item_version, Instant read_at);
+// Returns the second at which the entity expires. The stream's record of that comes later. While
+// PostgreSQL leads, an entity outlives its item.
+int64_t ExpiryOf(const Request& request, const Entity& entity);
 
 }  // namespace fastpath::hybrid::repository

@@ -72,9 +72,9 @@ Expected<Saved> Apply(Request& request, const client::Update& update, Condition 
   Saved saved{request.NewToken(), type.VersionIn(item), written->version};
   saved.token.item_version = written->version;
   if (ticket && !item.empty() && IsWhole(request, item)) {
-    request.stores.entities.Put(
-        type.cache.KeyOf(request.key), *ticket,
-        EntryOf(type.MakeEntity(std::move(item), written->version), written->version, begun));
+    request.stores.entities.Put(type.cache.KeyOf(request.key), *ticket,
+                                EntryOf(request, type.MakeEntity(std::move(item), written->version),
+                                        written->version, begun));
   }
   return saved;
 }

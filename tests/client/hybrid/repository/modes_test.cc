@@ -58,6 +58,24 @@ TEST(RepositoryModes, AnApplicationMovesWhileItRuns) {
   UseEveryCall(alone, reader, 4);
 }
 
+TEST(RepositoryModes, TheCacheServesNoExpiredEntity) {
+  Process writer("passes");
+  const Key key = writer.Insert("passes", 1);
+  Ask("command mode passes fastpath --compared-reads 0");
+  Process reader("passes");
+  const auto listed = [&] { return Must(reader->Query("passes", 1, {})).page->entities.size(); };
+  Must(reader->Save(key, MakeItem({{"expires", std::time(nullptr) + 2}}), kAnyVersion));
+  Eventually("the item expires", [&] {
+    reader.Read(key, "title");
+    listed();
+    return writer.ItemOf(key).values.empty();
+  });
+  EXPECT_THAT(reader.Read(key, "title"), HasSubstr("nothing"));
+  EXPECT_EQ(listed(), 0);
+  // Triggers share the stream that the repository has opened.
+  EXPECT_EQ(Must(reader->fastpath().DescribeTable("passes")).stream().keep_seconds(), 24 * 3600);
+}
+
 TEST(RepositoryModes, ATokenHoldsInAProcessThatMissedTheMove) {
   Process writer("missed");
   const Key key = writer.Insert("missed", 1);
