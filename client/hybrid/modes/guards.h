@@ -45,10 +45,10 @@ class Guards {
   // Both can be repeated. DeadlineExceeded names the sessions that held the table.
   absl::Status Set(Guard guard, const std::string& table,
                    const std::vector<std::string>& columns = {});
-  absl::Status Remove(Guard guard);  // From all tables that have it.
+  absl::Status Remove(Guard guard);       // From all tables that have it.
+  std::string Prefix(Guard guard) const;  // The names of its triggers begin with this.
 
  private:
-  std::string Prefix(Guard guard) const;
   std::string FunctionOf(Guard guard, const std::string& table) const;
 
   Postgres& postgres_;

@@ -120,7 +120,10 @@ class Move {
     }
     absl::Status status;
     if (request_.to == Mode::kFastpath) status = CheckReadyToLead(session_, *table_);
-    if (request_.to == Mode::kFastpathOnly) status = CheckNoSecretLeft(*table_);
+    if (request_.to == Mode::kFastpathOnly) {
+      status = CheckNoSecretLeft(*table_);
+      if (status.ok()) status = CheckNoOtherReaders(session_, *table_);
+    }
     if (status.ok() && request_.to != Mode::kFastpathOnly && !request_.accept_differences)
       status = CheckComparedReads(session_, mapping_, request_.compared_reads);
     return status.ok() ? Save(now().mode, request_.to) : status;
@@ -149,7 +152,9 @@ class Move {
     session_.Say("verifying all rows");
     absl::Status status;
     if (request_.to == Mode::kFastpath) {
-      status = session_.AwaitCopy(mapping_.name);  // The last write may have been a TRUNCATE.
+      status = CheckOnlyWritingPair(session_.postgres(), *table_);
+      // The last write may have been a TRUNCATE.
+      if (status.ok()) status = session_.AwaitCopy(mapping_.name);
       if (status.ok()) status = CheckNoRowAside(session_, mapping_);
     }
     return status.ok() ? VerifyAtRest(session_, *table_, request_.accept_differences) : status;

@@ -9,6 +9,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/substitute.h"
+#include "client/hybrid/modes/guards.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/projector/notes.h"
 #include "client/hybrid/setup/foreign_values.h"
@@ -20,6 +22,31 @@
 
 namespace fastpath::hybrid {
 namespace {
+
+// The triggers of drafts name their pair. Those of a leader or a pause only have a hash of it, so
+// $2 and $3 are this entity's prefixes.
+constexpr char kOtherWritersQuery[] = R"(
+SELECT pg_catalog.string_agg(pg_catalog.format('DROP TRIGGER %I ON %s;', tgname, t), ' ')
+FROM pg_catalog.pg_trigger, CAST(tgrelid AS pg_catalog.regclass) t
+WHERE tgrelid = $0 AND tgenabled <> 'D' AND (tgname ~ '^fastpath_(rows|pause)_'
+    AND NOT pg_catalog.starts_with(tgname, $2) AND NOT pg_catalog.starts_with(tgname, $3)
+  OR tgname ~ '^(zz_)?fastpath_drafts_'
+    AND pg_catalog.split_part(pg_catalog.encode(tgargs, 'escape'), E'\\000', 1) <> $1))";
+
+// A publication of all tables or of a schema does not ask for this table.
+constexpr char kOtherReadersQuery[] = R"(WITH family AS (
+  SELECT $0::pg_catalog.oid AS id UNION SELECT relid FROM pg_catalog.pg_partition_tree($0))
+SELECT 'the publication ' || pg_catalog.quote_ident(pubname)
+  FROM pg_catalog.pg_publication p JOIN pg_catalog.pg_publication_rel ON prpubid = p.oid
+  WHERE prrelid IN (TABLE family) AND pubname <> $1
+UNION SELECT 'the view ' || ev_class::pg_catalog.regclass
+  FROM pg_catalog.pg_rewrite r JOIN pg_catalog.pg_depend ON objid = r.oid
+  WHERE classid = 'pg_catalog.pg_rewrite'::pg_catalog.regclass AND ev_type = '1'
+    AND refclassid = 'pg_catalog.pg_class'::pg_catalog.regclass AND refobjid IN (TABLE family)
+UNION SELECT pg_catalog.format('the foreign key %I of %s', conname, conrelid::pg_catalog.regclass)
+  FROM pg_catalog.pg_constraint
+  WHERE confrelid IN (TABLE family) AND conrelid NOT IN (TABLE family) AND conparentid = 0
+ORDER BY 1)";
 
 template <class... Parts>
 absl::Status Objection(const Parts&... parts) {
@@ -146,8 +173,48 @@ absl::Status CheckReadyToLead(ModeSession& session, const EntityTable& table) {
                      "`, which no column has, and PostgreSQL could not refill them. ",
                      "Remove `ttl` from the mapping and from the table first");
   }
+  if (absl::Status only = CheckOnlyWritingPair(session.postgres(), table); !only.ok()) return only;
   if (absl::Status alone = CheckOnlyEntity(session, table); !alone.ok()) return alone;
   return CheckWritable(session.postgres(), table, Led::kRows);
+}
+
+absl::Status CheckOnlyWritingPair(Postgres& postgres, const EntityTable& table) {
+  const Mapping& mapping = table.mapping();
+  const Guards own(postgres, mapping.pair, mapping.name, {});
+  const absl::StatusOr<Rows> found = postgres.Query(
+      absl::Substitute(kOtherWritersQuery, table.relation().id, postgres.Quote(mapping.pair),
+                       postgres.Quote(own.Prefix(Guard::kRows)),
+                       postgres.Quote(own.Prefix(Guard::kPause))),
+      "look for the triggers of other pairs");
+  if (!found.ok() || found->null(0, 0)) return found.status();
+  return Objection("Fastpath cannot lead ", mapping.name, ": another pair writes to ",
+                   QuotedTable(table.relation()),
+                   ", and each would overwrite the other's changes. If that pair is gone for good, "
+                   "or this database is a clone, run: ",
+                   std::string(found->text(0, 0)));
+}
+
+absl::Status CheckNoOtherReaders(ModeSession& session, const EntityTable& table) {
+  const Mapping& mapping = table.mapping();
+  const absl::StatusOr<Rows> found = session.postgres().Query(
+      absl::Substitute(kOtherReadersQuery, table.relation().id,
+                       session.postgres().Quote(session.config().postgres.publication)),
+      "look for the table's readers");
+  if (!found.ok()) return found.status();
+  Names readers;
+  for (int i = 0; i < found->size(); ++i) readers.emplace_back(found->text(i, 0));
+  const auto is_it = [&](const QueryTable& each) {
+    return each.schema == mapping.schema && each.name == mapping.table;
+  };
+  for (const Mapping& other : session.config().mappings) {
+    const bool reads = other.query ? std::ranges::any_of(other.query->tables, is_it)
+                                   : other.schema == mapping.schema && other.table == mapping.table;
+    if (reads && other.name != mapping.name) readers.push_back("the mapping " + other.name);
+  }
+  if (readers.empty()) return absl::OkStatus();
+  return Objection(QuotedTable(table.relation()),
+                   " would get no more changes, and these would read its old rows: ",
+                   Printable(absl::StrJoin(readers, ", ")), ". Remove them first");
 }
 
 absl::Status CheckNoSecretLeft(const EntityTable& table) {

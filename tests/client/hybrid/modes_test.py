@@ -154,6 +154,27 @@ class ModesTest(unittest.TestCase):
         self.daemon.do("drop", "--forget")
         self.refuses("Fastpath leads the table whole", "load")
 
+    def test_only_one_pair_leads_a_table_and_its_readers_keep_it_fed(self):
+        self.begin("cards")
+        self.mode("fastpath", *AT_ONCE)
+        west = self.world.daemon("west", self.mappings.replace('name = "cards"', 'name = "west_cards"'))
+        west.start()
+        pair.eventually("the rows are copied", lambda: west.count("mapping_live") == 1)
+        refused = west.run("mode", "west_cards", "fastpath", *AT_ONCE)
+        self.assertEqual(refused.returncode, 1)
+        self.assertIn("another pair writes", refused.stderr)
+        self.sql("CREATE VIEW active_@ AS TABLE @; CREATE TABLE charges (card int REFERENCES @)")
+        self.refuses("the foreign key charges_card_fkey of charges, the publication west, the view active_cards",
+                     "mode", "@", "fastpath-only", "--confirm", "@")
+        self.assertIsNone(self.set(1, "n", 1))
+        pair.eventually("PostgreSQL is still fed", lambda: self.sql("SELECT n FROM @") == "1")
+
+        self.assertEqual(self.daemon.end(), 0)  # The leading cluster is lost.
+        self.sql(refused.stderr.split("run: ")[1])
+        west.do("mode", "west_cards", "fastpath", *AT_ONCE)
+        self.assertIsNone(self.set(1, "n", 2, self.db.Table("west_cards")))
+        pair.eventually("west leads", lambda: self.sql("SELECT n FROM @") == "2")
+
     def test_a_column_added_while_fastpath_leads_is_reported_until_it_is_written(self):
         self.begin("grown", "CREATE TABLE @ (id int PRIMARY KEY, n int); INSERT INTO @ VALUES (1, 0), (2, 0), (3, 0)")
         self.mode("fastpath", *AT_ONCE)
