@@ -6,10 +6,18 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "client/hybrid/postgres/values.h"
 
 namespace fastpath::hybrid {
 namespace {
+
+constexpr const char* kEndsOfCodes[] = {
+    "cardnumber",       "cardnum",   "cardno",        "ccnumber",          "ccnum",
+    "securitycode",     "authcode",  "codeverifier",  "authorizationcode", "logincode",
+    "verificationcode", "resetcode", "backupcode",    "backupcodes",       "mfacode",
+    "recoverycode",     "passcode",  "activationcode"};
+constexpr const char* kWordsOfCodes[] = {"_cvv_", "_cvc_"};
 
 // "apiKey2" and "API_KEY" both give "_api_key_". With `acronyms`, so does "APIKey".
 std::string WordsOfName(const std::string& name, bool acronyms) {
@@ -58,6 +66,19 @@ bool LooksSecret(const Column& column, const TypeTable& types) {
       ValueReader::Of(types, column.type, column.modifier, Form::kNatural);
   return !(reader.ok() && reader->KeyType() == model::Type::kNumber) &&
          !ValueReader::Of(types, column.type, column.modifier, Form::kEpoch).ok();
+}
+
+// Such numbers and codes may be stored as numbers.
+bool NewFileLeavesOut(const Column& column, const TypeTable& types) {
+  const std::string words = WordsOfName(column.name, /*acronyms=*/true);
+  const std::string joined = absl::StrReplaceAll(words, {{"_", ""}});
+  const auto ends_it = [&](const char* name) { return absl::EndsWith(joined, name); };
+  const auto is_word = [&](const char* word) { return absl::StrContains(words, word); };
+  if (column.type == oid::kBool ||
+      ValueReader::Of(types, column.type, column.modifier, Form::kEpoch).ok())
+    return false;
+  return LooksSecret(column, types) || std::ranges::any_of(kEndsOfCodes, ends_it) ||
+         std::ranges::any_of(kWordsOfCodes, is_word);
 }
 
 // By default a query gets the columns that it names.

@@ -15,6 +15,8 @@ namespace fastpath::hybrid {
 // changes.
 bool LooksSecret(const Column& column, const TypeTable& types);
 bool IsNamedLikeSecret(const std::string& name);  // Its type may still show that it is none.
+// A wider guess, only for new files: it also knows card numbers and login codes.
+bool NewFileLeavesOut(const Column& column, const TypeTable& types);
 // For a mapping without `attributes`.
 bool IsLeftAsSecret(const Mapping& mapping, const Column& column, const TypeTable& types);
 // Whether an output has whole rows of the table, as to_jsonb(u) does. No column can stay out of it.

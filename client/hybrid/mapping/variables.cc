@@ -44,6 +44,10 @@ absl::StatusOr<std::string> ExpandVariables(std::string_view text) {
 absl::StatusOr<std::string> ExpandUrl(std::string_view text, const char* remedy) {
   const absl::StatusOr<std::string> url = ExpandVariables(text);
   if (!url.ok()) return url;
+  if (const std::string name = UnknownParameterOf(*url); !name.empty()) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("libpq does not know the parameter \"", name, "\": remove it from this url"));
+  }
   if (FaultOf(*url) == UrlFault::kUnreadable) {
     return absl::InvalidArgumentError(
         absl::StrCat("libpq cannot read this url; one that it reads is \"", kUrlExample, "\""));

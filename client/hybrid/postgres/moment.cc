@@ -145,8 +145,7 @@ std::string TimesInUtc(std::string_view text) {
 absl::StatusOr<Moment> ParseMoment(std::string_view text) {
   Moment moment;
   std::string_view rest = text;
-  if (text == "infinity" || text == "-infinity")
-    return RefuseMoment(text, "is not a point in time");
+  if (IsEndless(text)) return RefuseMoment(text, "is not a point in time");
   if (text.size() > 3 && text.substr(text.size() - 3) == " BC") {
     return RefuseMoment(text, "is before the year 1");
   }

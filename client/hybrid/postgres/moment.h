@@ -27,6 +27,8 @@ struct Moment {
 
 // InvalidArgument: infinite, before the year 1, or not as PostgreSQL prints it with these settings.
 absl::StatusOr<Moment> ParseMoment(std::string_view text);
+// These two sort after and before all texts in ISO 8601, as they do in PostgreSQL.
+inline bool IsEndless(std::string_view text) { return text == "infinity" || text == "-infinity"; }
 
 // Rewrites each timestamptz in the text as PostgreSQL would print it in UTC.
 std::string TimesInUtc(std::string_view text);

@@ -61,6 +61,8 @@ constexpr Known kKnown[] = {
     {"42501", "for schema fastpath_pair", kGiveDraftRights},
     {"42501", "for table versions", kGiveDraftRights},
     {"42501", "", "grant the role what it lacks: `fastpath-pair check` prints the SQL"},
+    {"25006", "the pair is in read-only mode", "try again after `fastpath-pair read-only off`"},
+    {"25006", "paused while its leader changes", "try again when `fastpath-pair mode` has ended"},
     {"25006", "",
      "this needs a role that may write: ALTER ROLE name SET default_transaction_read_only = off"},
     {"3D000", "", "check `dbname` in [postgres] url"},

@@ -13,6 +13,8 @@ enum class UrlFault {
   kPassword,    // It contains a password, which others could read.
 };
 UrlFault FaultOf(const std::string& url);
+// The first parameter of a URI that libpq does not know, such as Prisma's `schema`. Empty: none.
+std::string UnknownParameterOf(const std::string& url);
 // The address itself if it has no password. Otherwise its other settings, only for comparisons.
 std::string WithoutPassword(const std::string& url);
 

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/time/time.h"
+#include "client/hybrid/postgres/moment.h"
 #include "client/hybrid/postgres/values.h"
 #include "partition/model/json.h"
 
@@ -75,6 +76,7 @@ absl::StatusOr<std::string> EpochInput(const Value& value, Form form) {
 
 // PostgreSQL would also take "now" or "1/2/03", whose meaning depends on the server.
 absl::StatusOr<std::string> IsoInput(const std::string& text) {
+  if (IsEndless(text)) return text;
   constexpr std::string_view kDate = "0000-00-00";
   const auto fits = [](char wanted, char found) {
     return wanted == '-' ? found == '-' : absl::ascii_isdigit(static_cast<unsigned char>(found));

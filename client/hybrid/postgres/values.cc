@@ -79,6 +79,7 @@ absl::StatusOr<Value> ReadBytes(std::string_view text) {
 }
 
 absl::StatusOr<Value> ReadMoment(std::string_view text, Form form, int digits) {
+  if (form == Form::kNatural && IsEndless(text)) return Value::String(std::string(text));
   absl::StatusOr<Moment> moment = ParseMoment(text);
   if (!moment.ok()) moment = ParseMoment(TimesInUtc(text));  // A query may run in another zone.
   if (!moment.ok()) return moment.status();

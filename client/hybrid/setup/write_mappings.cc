@@ -162,7 +162,8 @@ class Writer {
     TableInfo rest = table;
     std::vector<std::string> left, of_key;
     std::erase_if(rest.columns, [&](const TableInfo::Column& column) {
-      if (column.generated || !LooksSecret({column.name, column.type, column.modifier}, types_))
+      if (column.generated ||
+          !NewFileLeavesOut({column.name, column.type, column.modifier}, types_))
         return false;
       const bool in_key =
           std::count(table.primary_key.begin(), table.primary_key.end(), column.name) > 0;
@@ -200,17 +201,15 @@ class Writer {
   }
 
   void AddComments(const TableInfo& table) {
-    std::vector<std::string> nullable, generated;
+    std::vector<std::string> copied, nullable, generated;
     for (const TableInfo::Column& column : table.columns) {
-      if (column.generated) {
-        generated.push_back(TomlText(column.name));
-      } else if (column.nullable) {
-        nullable.push_back(TomlText(column.name));
-      }
+      (column.generated ? generated : copied).push_back(TomlText(column.name));
+      if (column.nullable && !column.generated) nullable.push_back(TomlText(column.name));
     }
     const auto list = [&](const char* what, const std::vector<std::string>& names) {
       if (!names.empty()) absl::StrAppend(&text_, "# ", what, absl::StrJoin(names, ", "), "\n");
     };
+    list("Copied: ", copied);
     list("Absent where the column is NULL: ", nullable);
     list("Generated, and so not sent: ", generated);
   }

@@ -206,6 +206,17 @@ TEST(PairConfig, APasswordIsRefusedAndNotRepeated) {
   EXPECT_THAT(error, Not(HasSubstr("s3cret")));
 }
 
+TEST(PairConfig, AnUnknownParameterOfTheUrlIsNamed) {
+  const auto error = [](const std::string& url) {
+    return ConfigError("[postgres]\nurl = \"" + url + "\"\n");
+  };
+  EXPECT_THAT(error("postgresql://u@h/shop?schema=public"), HasSubstr("parameter \"schema\""));
+  EXPECT_THAT(error("postgresql://h/a?sslmode=require&pgbouncer=true"), HasSubstr("\"pgbouncer\""));
+  for (const char* url :
+       {"postgresql://u:a/b?s3cret=c@h/a", "postgresql://h/a?password=a&s3cret=b"})
+    EXPECT_THAT(error(url), Not(HasSubstr("s3cret")));
+}
+
 TEST(PairConfig, MappingsDoNotContradictEachOther) {
   const auto two = [](const std::string& second) {
     return ConfigError(std::string(kHead) +

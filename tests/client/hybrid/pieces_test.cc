@@ -181,6 +181,10 @@ TEST(Advice, KnowsWhatPeopleMeetFirst) {
               HasSubstr("is PostgreSQL running"));
   EXPECT_THAT(Advice("55000", "logical decoding requires wal_level >= logical"),
               HasSubstr("wal_level = logical"));
+  EXPECT_THAT(Advice("25006", "fastpath-pair: the pair is in read-only mode"),
+              HasSubstr("read-only off"));
+  EXPECT_THAT(Advice("25006", "fastpath-pair: writes to a are paused while its leader changes"),
+              HasSubstr("fastpath-pair mode"));
   EXPECT_THAT(Advice("42501", "permission denied for table orders"), HasSubstr("GRANT SELECT"));
   for (const char* words : {"FATAL:  must be superuser or replication role to start walsender",
                             "FATAL:  permission denied to start WAL sender",

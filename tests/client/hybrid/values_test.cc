@@ -131,8 +131,12 @@ TEST(Values, TimesAsEpochs) {
   ExpectRead(oid::kTimestamp, "294276-12-31 23:59:59.999999", 9224318015999, Form::kEpoch);
 }
 
+TEST(Values, EndlessTimesAreTheirNames) {
+  ExpectRead(oid::kTimestamptz, "infinity", "infinity");
+  ExpectRead(oid::kDate, "-infinity", "-infinity");
+}
+
 TEST(Values, TimesThatHaveNoFormAreRefused) {
-  EXPECT_EQ(ValueError(oid::kTimestamptz, "infinity"), "\"infinity\" is not a point in time");
   EXPECT_EQ(ValueError(oid::kDate, "-infinity", Form::kEpoch),
             "\"-infinity\" is not a point in time");
   EXPECT_EQ(ValueError(oid::kDate, "0044-03-15 BC"), "\"0044-03-15 BC\" is before the year 1");

@@ -51,8 +51,21 @@ TEST(WriteMappings, ATableIsAFewLines) {
                         "# \"price\": type money is printed with the currency that the server "
                         "is set to\n"
                         "as = { \"price\" = \"string\" }\n"
+                        "# Copied: \"id\", \"price\", \"note\"\n"
                         "# Absent where the column is NULL: \"note\"\n"
                         "# Generated, and so not sent: \"sum\"\n"));
+}
+
+TEST(WriteMappings, CardNumbersAndLoginCodesStayOut) {
+  const std::vector<TableInfo::Column> columns = {
+      {"id", 20},           {"cardnumber", 25},    {"CardNumber", 20},
+      {"auth_code", 25},    {"code_verifier", 25}, {"cvv2", 23},
+      {"country_code", 25}, {"parent", 25},        {"has_cvv", oid::kBool}};
+  EXPECT_THAT(
+      WriteMappings({Table("public", "checkouts", columns, {"id"})}),
+      HasSubstr(R"(leave = ["cardnumber", "CardNumber", "auth_code", "code_verifier", "cvv2"]
+# Copied: "id", "country_code", "parent", "has_cvv"
+)"));
 }
 
 TEST(WriteMappings, WhatIsWrittenCanBeReadAndBound) {
