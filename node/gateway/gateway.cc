@@ -22,9 +22,17 @@
 #include "node/gateway/wire/throttling.h"
 #include "partition/apply/activity.h"
 #include "partition/auth/keys.h"
+#include "partition/model/json_problem.h"
 
 namespace fastpath::node::gateway {
 namespace {
+
+// A string that is cut within an emoji is a common cause, and hard to see.
+Error NoJsonObject(std::string_view body) {
+  const auto problem = model::FindJsonProblem(body, model::Dialect::kPlain);
+  return SerializationError("The request's body is not a JSON object" +
+                            (problem ? ". " + model::DescribeJsonProblem(*problem, body) : ""));
+}
 
 constexpr std::chrono::seconds kDeadline{10};  // SDKs wait longer, and try again.
 constexpr Micros kLook_us = 400'000;           // Between looks for a newer map.
@@ -267,7 +275,7 @@ void Gateway::Impl::Begin(const SdkCall& call, const std::shared_ptr<Begun>& kep
   dom::element parameters;
   if (ParserFor(begun.content, own).parse(begun.content).get(parameters) != simdjson::SUCCESS ||
       !parameters.is_object()) {
-    return done(Render(SerializationError("The request's body is not a JSON object")));
+    return done(Render(NoJsonObject(begun.content)));
   }
   begun.operation = FindOperation(call.target);
   if (begun.operation == nullptr) return done(Render(UnknownTarget(call.target)));

@@ -63,6 +63,12 @@ absl::StatusOr<Expressions> Expressions::Open(const dom::object& parameters, Par
   return expressions;
 }
 
+absl::StatusOr<Expressions> Expressions::OpenAction(const dom::object& action,
+                                                    ParameterNames texts) {
+  if (Present(action, texts).empty()) return Expressions(action);
+  return Open(action, texts, {});
+}
+
 absl::Status Expressions::AddPlaceholders() {
   if (const auto names = Find(parameters_, kNames)) {
     const dom::object map = ObjectOf(*names);

@@ -24,6 +24,8 @@ class Expressions {
   // an empty map of placeholders.
   static absl::StatusOr<Expressions> Open(const dom::object& parameters, ParameterNames texts,
                                           ParameterNames legacy);
+  // For an action of a transaction. Without an expression, it ignores placeholders.
+  static absl::StatusOr<Expressions> OpenAction(const dom::object& action, ParameterNames texts);
 
   bool Has(std::string_view text) const { return Find(parameters_, text).has_value(); }
   // Each reads one of the texts, if it is there, into a tree. Called in the order in which

@@ -132,7 +132,8 @@ absl::Status ReadWrite(Call& call, const dom::element& json, api::TransactItem& 
   if (!action.ok()) return action.status();
   const auto& [kind, parameters] = *action;
   to.set_table(std::string(TextOf(parameters, "TableName")));
-  auto expressions = Expressions::Open(parameters, {"UpdateExpression", "ConditionExpression"}, {});
+  auto expressions =
+      Expressions::OpenAction(parameters, {"UpdateExpression", "ConditionExpression"});
   if (!expressions.ok()) return expressions.status();
   absl::Status bad = ReadAction(kind, parameters, *expressions, to);
   if (!bad.ok()) return bad;
@@ -209,7 +210,7 @@ absl::Status ReadGet(Call& call, const dom::element& json, api::TransactGetItem&
                      Mismatch& mismatch) {
   const dom::object get = ObjectOf(*Find(ObjectOf(json), "Get"));
   to.set_table(std::string(TextOf(get, "TableName")));
-  auto expressions = Expressions::Open(get, {"ProjectionExpression"}, {});
+  auto expressions = Expressions::OpenAction(get, {"ProjectionExpression"});
   if (!expressions.ok()) return expressions.status();
   absl::Status bad = expressions->Projection(*to.mutable_projection());
   if (bad.ok()) bad = expressions->Close();
@@ -226,7 +227,8 @@ struct TransactGetList {
   void Write(model::JsonWriter& json, size_t i) const {
     const api::GetResult& item = result.items(static_cast<int>(i));
     json.BeginObject();
-    if (item.found()) AppendAnswerItem(json.Name("Item").ForRaw(), item.item(), plain);
+    // Unlike GetItem, it gives no empty item if the projection selects nothing.
+    if (!item.item().empty()) AppendAnswerItem(json.Name("Item").ForRaw(), item.item(), plain);
     json.EndObject();
   }
   void End(model::JsonWriter& json) const {

@@ -26,6 +26,7 @@ struct BatchEntry {
   api::Request request;  // Until it is sent.
   Answer answer;
   std::optional<Error> error;
+  bool sent = false;
 };
 
 struct StatementBatch {
@@ -107,7 +108,7 @@ BatchCode BatchCodeOf(const Error& error) {
 
 void WriteEntry(model::JsonWriter& json, const BatchEntry& entry) {
   json.BeginObject();
-  if (!entry.table.empty()) json.Name("TableName").String(entry.table);
+  if (entry.sent) json.Name("TableName").String(entry.table);
   if (entry.error) {
     json.Name("Error").BeginObject().Name("Code").String(BatchCodeOf(*entry.error).name);
     json.Name("Message").String(entry.error->message);
@@ -185,6 +186,7 @@ absl::Status BatchExecuteStatement(Call& call) {
   batch->end = call.TakeEnd();
   for (BatchEntry& entry : batch->entries) {
     if (entry.error) continue;
+    entry.sent = true;
     ++batch->pending;
     call.core.Call(std::move(entry.request), Target::Key(), 0, [batch, &entry](Answer answer) {
       if (answer.outcome != Outcome::kOk) {

@@ -117,6 +117,21 @@ void PlanReads(std::vector<PartitionRanges> keys, const std::vector<Ordering>& o
   plan.method = whole_keys ? SelectPlan::Method::kGets : SelectPlan::Method::kQueries;
 }
 
+void RemoveAlternatives(api::Condition& condition) {
+  if (condition.has_any()) condition.mutable_any()->clear_list();
+  if (condition.has_not_()) RemoveAlternatives(*condition.mutable_not_());
+  if (!condition.has_all()) return;
+  for (api::Condition& part : *condition.mutable_all()->mutable_list()) RemoveAlternatives(part);
+}
+
+// A query may test an attribute that its index lacks only inside an OR. There it is missing.
+absl::Status FitQueryToIndex(const api::Table& table, const api::Index& index, Conjuncts& where) {
+  api::Condition required = AllOf(where);
+  RemoveAlternatives(required);
+  for (api::Condition& part : where) HideUnprojected(table, index, part);
+  return CheckIndexQueryFilter(table, index, required);
+}
+
 // A get has no filter, and that of a query cannot name its keys. The gateway tests those parts.
 void PlanFilters(Conjuncts where, const model::KeySchema& schema, SelectPlan& plan) {
   Conjuncts for_servers, for_gateway;
@@ -182,12 +197,13 @@ absl::StatusOr<SelectPlan> PlanSelect(Statement statement, const api::Table& tab
   } else {
     plan.reads.emplace_back();
   }
-  PlanFilters(std::move(statement.where), schema, plan);
-  if (!statement.index.empty() && plan.method == SelectPlan::Method::kScan) {
-    HideUnprojected(table, plan.index, plan.filter);
-  } else if (!statement.index.empty()) {
-    if (absl::Status bad = CheckIndexQueryFilter(table, plan.index, where); !bad.ok()) return bad;
+  const bool scans = plan.method == SelectPlan::Method::kScan;
+  if (!statement.index.empty() && !scans) {
+    if (absl::Status bad = FitQueryToIndex(table, plan.index, statement.where); !bad.ok())
+      return bad;
   }
+  PlanFilters(std::move(statement.where), schema, plan);
+  if (!statement.index.empty() && scans) HideUnprojected(table, plan.index, plan.filter);
   plan.selection.columns = std::move(statement.columns);
   return plan;
 }

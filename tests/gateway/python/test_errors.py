@@ -73,6 +73,9 @@ class Json(GatewayTest):
     def test_malformed(self, body):
         self.check_refused(call("ListTables", body), "SerializationException")
 
+    def test_half_an_emoji_is_named(self):
+        self.assertIn("surrogate at byte 16", call("ListTables", '{"TableName":"a\\ud83d"}').message)
+
     def test_what_is_no_utf_8(self):
         self.check_refused(call("ListTables", b'{"TableName":"\xff\xfe"}'), "SerializationException")
 

@@ -256,6 +256,11 @@ class Indexes(SelectTest):
         with self.invalid(re.compile(r"filter attributes: \[other\]")):
             self.page('SELECT * FROM @."global" WHERE v = 0 AND other IS MISSING')
 
+    def test_inside_an_or_what_a_global_index_lacks_is_missing(self):
+        text = 'SELECT s FROM @."global" WHERE v = 0 AND p = 2 AND '
+        self.assertEqual(self.rows(text + "(other = ? OR s = ?)", "AA", "ba"), [{"s": "ba"}])
+        self.assertEqual(self.rows(text + "(other IS MISSING OR contains(more, other))"), [{"s": "aa"}, {"s": "ba"}])
+
     @cases(left="(p) = 2 AND ((v)) = 0", right="p = (2) AND v IN [(0)]", size="(size(s)) = (2) AND (((p) = 2) AND (v) < 1)",
            between="NOT (p) <> 2 AND ((v) BETWEEN (0) AND (0) OR (s) IS MISSING)")
     def test_parentheses_around_operands(self, where):

@@ -156,6 +156,7 @@ class Batches(WriteTest):
         self.assertEqual([answer.get("Error", {}).get("Code") for answer in answers], [
             None, "ConditionalCheckFailed", "DuplicateItem", "ResourceNotFound", "ValidationError", "ValidationError", None])
         self.assertEqual(answers[0], dict(TableName=self.range_table, Item=item(n=11)))
+        self.assertEqual([n for n, answer in enumerate(answers) if "TableName" not in answer], [3, 4, 5])
         self.assertEqual(answers[1]["Error"]["Item"], item(p=self.p, s=2))
         self.assertIsNotNone(self.stored(4))
 

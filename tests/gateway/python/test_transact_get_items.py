@@ -46,6 +46,10 @@ class Reads(TransactGet):
         self.put(self.hash_table, p=self.p, a={"b": [1, 2]}, c=3)
         answer = self.read(self.of_hash(self.p, ProjectionExpression="#a.b[1]", ExpressionAttributeNames={"#a": "a"}))
         self.assertEqual(plain(answer["Responses"][0]["Item"]), {"a": {"b": [2]}})
+        self.assertEqual(self.read(self.of_hash(self.p, ProjectionExpression="absent"))["Responses"], [{}])
+
+    def test_names_without_a_projection_are_ignored(self):
+        self.assertEqual(self.read(self.of_hash(self.p, ExpressionAttributeNames={"#a": "a"}))["Responses"], [{}])
 
     @cases(two_little=(10, 2, 4.0), one_large=(4200, 1, 4.0), absent=(0, 1, 2.0))
     def test_it_costs_twice(self, size, count, units):

@@ -41,6 +41,11 @@ class Effects(Transact):
         self.write(self.put_one(), self.put_two())
         self.assertEqual(self.both(), [{"p": self.p, "v": 1}, {"p": self.p, "s": 2, "v": 2}])
 
+    def test_placeholders_without_an_expression_are_ignored(self):
+        self.write(self.put_one(ExpressionAttributeNames={"#a": "a"}),
+                   {"Delete": dict(self.two, ExpressionAttributeValues=item({":v": 1}))})
+        self.assertEqual(self.both(), [{"p": self.p, "v": 1}, None])
+
     def test_all_four_actions(self):
         self.put(self.hash_table, p=self.p, n=1)
         self.put(self.range_table, p=self.p, s=2)

@@ -150,8 +150,7 @@ class Searches(VectorTest):
         table = created(vectors=[vector_index("near"), vector_index("unchanged", "kind")])["TableName"]
         put = dict(TableName=table, Item=item(p="a", s=0, e=[1, 2]), ReturnConsumedCapacity="INDEXES")
         capacity = call("PutItem", put).json["ConsumedCapacity"]
-        self.assertEqual([(name, list(each)) for name, each in capacity.pop("VectorIndexes").items()],
-                         [("near", ["VectorWriteRequestBytes"])])
+        self.assertEqual(capacity.pop("VectorIndexes"), dict(near=dict(VectorWriteRequestBytes=1024)))
         self.assertEqual(capacity, dict(TableName=table, CapacityUnits=1, Table=dict(CapacityUnits=1)))
 
 
