@@ -214,7 +214,10 @@ void Router::RouteWithinBudgets(const api::Request& request, const requests::Req
   Throttle& throttle = *parts_.throttle;
   const std::string& key = pass.KeyOf(request);
   if (request.has_write() && !request.write().return_capacity()) {
-    if (Meter* meter = throttle.Unlimited(request.write().table(), key, /*write=*/true)) {
+    Meter* meter = throttle.Unlimited(request.write().table(), key, /*write=*/true);
+    // After a throttle, Admit must look for late copies of SDKs' tries.
+    if (meter != nullptr &&
+        (meter->throttled_by_table + meter->throttled_by_key == 0 || !IsSdkWrite(request))) {
       meter->consumed_half_units += LeastCostOfWrite(request.write());
       return Route(request, traits, pass, std::move(done));
     }

@@ -20,6 +20,13 @@ uint64_t HashOfSdkWrite(const api::Request& request) {
   return model::XxHash64(session.client(), session.sequence());
 }
 
+// A first attempt that was signed anew is no copy. Its token keeps it from counting twice.
+bool SendsTokenAgain(const api::Request& request, uint32_t first_nonce) {
+  const uint64_t nonce = request.caller().nonce();
+  return !request.transact_write().token().empty() && nonce != 0 &&
+         static_cast<uint32_t>(nonce) != first_nonce;
+}
+
 }  // namespace
 
 bool IsSdkWrite(const api::Request& request) {
@@ -37,7 +44,10 @@ bool SdkTries::Tries::HaveEnded(const api::Caller& caller, Micros now) const {
 SdkTries::Past SdkTries::PastOf(const api::Request& request, Micros now) const {
   const bool by_sdk = IsSdkWrite(request);
   const Tries* tries = by_sdk ? Find(HashOfSdkWrite(request)) : nullptr;
-  if (tries != nullptr && tries->HaveEnded(request.caller(), now)) return Past::kEnded;
+  if (tries != nullptr && tries->HaveEnded(request.caller(), now) &&
+      !SendsTokenAgain(request, tries->nonce)) {
+    return Past::kEnded;
+  }
   const uint32_t earlier = by_sdk ? request.caller().earlier_tries() : 0;
   const bool clear = tries == nullptr ? earlier == 0 : tries->ended && tries->throttled >= earlier;
   return clear && !request.maybe_executed() ? Past::kClear : Past::kInDoubt;

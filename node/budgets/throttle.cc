@@ -34,6 +34,18 @@ void MarkThrottledItems(const Items& items, api::Throttled& throttled) {
   }
 }
 
+api::Reply RefusalOfCopy(const api::Request& request, const std::string& table) {
+  api::Reply reply;
+  reply.set_code(api::OVERLOADED);
+  reply.set_message("throttled: a budget has refused an earlier copy of this request");
+  api::Throttled& throttled = *reply.mutable_throttled();
+  throttled.set_budget(api::Throttled::PROVISIONED);
+  throttled.set_table(table);
+  throttled.set_write(true);
+  MarkThrottledItems(request.transact_write().items(), throttled);
+  return reply;
+}
+
 // A transaction that its token repeats writes nothing, and reports no capacity although it was
 // asked for. The gateway then reads its items, and that read pays.
 bool RepeatsToken(const api::Reply& reply) {
@@ -49,7 +61,13 @@ Throttle::Verdict Throttle::Admit(const Arrival& arrival, ReplyDone& done) {
   Bill bill = BillOf(arrival);
   if (bill.lines.empty()) return Verdict::kServe;  // The replica will refuse it.
   const bool limited = bill.limited();
-  if (limited && !Prepay(arrival, bill)) {
+  // The copy of a throttled try must not run, also if its budget is gone.
+  const auto has_throttled = [](const Line& line) {
+    return line.meters->writes.throttled_by_table + line.meters->writes.throttled_by_key != 0;
+  };
+  const bool may_be_copy =
+      IsSdkWrite(arrival.request) && std::ranges::any_of(bill.lines, has_throttled);
+  if ((limited || may_be_copy) && !Prepay(arrival, bill)) {
     WithdrawUnlessThrottled(done);
     return Verdict::kThrottled;
   }
@@ -122,6 +140,10 @@ bool Throttle::Prepay(const Arrival& arrival, Bill& bill) {
     if (line.allowance != nullptr) payments.push_back(std::move(payment));
   }
   if (bill.of_key != nullptr) payments.push_back(std::move(total));
+  if (past == Past::kEnded && payments.empty()) {
+    refusal_ = RefusalOfCopy(arrival.request, bill.lines.front().meters->name);
+    return false;
+  }
   for (const auto& [allowance, least, surcharge] : payments) {
     if (past != Past::kEnded && admits(*allowance)) continue;
     allowance->NoteRefused(least + surcharge);

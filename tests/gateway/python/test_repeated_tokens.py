@@ -2,6 +2,7 @@
 
 import json
 import uuid
+from collections.abc import Callable
 
 from harness import NODES, Answer, GatewayTest, call, cases, item, send, sign, unique, wait_for
 from indexes import indexed_table, units
@@ -64,6 +65,24 @@ class RepeatedTokens(GatewayTest):
         self.assertEqual(pay().status, 200)
         self.exhaust()
         self.assertEqual(pay().status, 200)
+        self.assertEqual(self.get(self.name, p="0")["kind"], 1)
+
+    def first_attempt(self, operation: str, request: dict, invocation: str) -> Callable[[], Answer]:
+        """Each call of the result sends the same bytes, as a proxy would."""
+        body = json.dumps(request).encode()
+        headers = sign(operation, body, headers={"amz-sdk-invocation-id": invocation, "amz-sdk-request": "attempt=1"})
+        return lambda: send(0, "POST", "/", headers, body)
+
+    def test_after_its_budget_a_throttled_try_runs_only_if_it_is_signed_anew(self) -> None:
+        self.exhaust()
+        payment, invocation = self.payment(1), unique()
+        copies = [self.first_attempt("UpdateItem", payment["TransactItems"][0]["Update"], unique()),
+                  self.first_attempt("TransactWriteItems", payment, invocation)]
+        self.assertEqual([copy().status for copy in copies], [400, 400])
+        do("table", "update", self.name, "--enforce", "off")
+        wait_for(lambda: call("PutItem", dict(TableName=self.name, Item=item(p="0", kind=0))).status == 200)
+        self.assertEqual([copy().status for copy in copies], [400, 400])
+        wait_for(lambda: self.first_attempt("TransactWriteItems", payment, invocation)().status == 200)
         self.assertEqual(self.get(self.name, p="0")["kind"], 1)
 
     def test_a_table_that_has_become_read_only(self) -> None:
