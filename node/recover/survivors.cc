@@ -12,6 +12,12 @@ namespace fastpath::node::recover {
 absl::Status Survivors::Add(const std::string& folder, std::unique_ptr<debug::StoreReader> store) {
   stores_.push_back(std::move(store));
   auto opened = stores_.back()->OpenEngine();
+  if (absl::IsNotFound(opened.status())) {
+    return absl::NotFoundError(absl::StrCat(
+        opened.status().message(),
+        ". The log has only the latest writes, so recover also needs the folder `engine`. Put it "
+        "beside `log`, name another survivor, or follow \"Lost everything\" in RUNBOOK.md"));
+  }
   if (!opened.ok()) return opened.status();
   storage::Engine& engine = *engines_.emplace_back(*std::move(opened));
   if (absl::Status same = CheckCluster(folder, engine); !same.ok()) return same;

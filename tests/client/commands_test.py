@@ -104,6 +104,15 @@ class Output(Case):
         self.assertIn("\x9b", node.fastpath("item", "scan", "odd"))
         self.assertNotIn("\x1b", node.fastpath("table", "list"))
 
+    def test_recover_says_what_to_do_without_an_engine(self):
+        node = self.shop()
+        node.end()
+        (node.data / "engine").rename(self.here / "elsewhere")
+        recover = [BIN / "fastpathd", "recover", "--from", node.data, "--data", self.here / "recovered"]
+        self.assertIn("Put it beside `log`", subprocess.run(recover, check=False, capture_output=True, text=True).stderr)
+        (self.here / "elsewhere").rename(node.data / "engine")
+        subprocess.run(recover, check=True, capture_output=True)
+
     def test_files_are_private(self):
         (self.here / "node").mkdir()
         node = self.shop()
