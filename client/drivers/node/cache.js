@@ -114,6 +114,12 @@ function strongRead(get, signal) {
   return Object.assign(read, { wantsPlainItems: false });
 }
 
+/** A strong read may need the pair, but the caller's get does not.
+ * @param {Promise<Json>} output @param {Call} get @param {Route} route @returns {Promise<Json>} */
+function orUncached(output, get, route) {
+  return output.catch((error) => (error?.name === 'NotFreshException' ? get.run(route) : Promise.reject(error)));
+}
+
 /** Ends with the flight, or when it has kept other gets waiting for too long. @param {Flight} flight */
 function share(flight) {
   return flight.shared ??= new Promise((resolve, reject) => {
@@ -189,9 +195,10 @@ class Cache {
     this.#route = route;
     const entry = table.entryOf(Key);
     if (!entry) return call.run(route);
-    if (entry.answer || entry.flight) return this.#hit(table, entry, call, route);
+    if (entry.answer) return this.#hit(table, entry, call, route);
+    if (entry.flight) return orUncached(this.#hit(table, entry, call, route), call, route);
     entry.flight = startFlight(table, entry, call, route);
-    return waitFor(table, entry, entry.flight, call, entry.flight.output);
+    return orUncached(waitFor(table, entry, entry.flight, call, entry.flight.output), call, route);
   }
 
   /** Each caller gets its own objects. @param {TableCache} table @param {Entry} entry @param {Call} get @param {Route} route */

@@ -14,7 +14,7 @@ from typing import Any
 from . import _clock
 from ._bundles import Bundler
 from ._cache import Caches, describe_hit
-from ._calls import Codec, note_outcome, note_payment, send_again, send_first, to_body
+from ._calls import Codec, is_not_fresh, note_outcome, note_payment, send_again, send_first, to_body
 from ._hooks import READS, Hook, Survey, is_the_sdks, only_reads
 from ._sdk import Json, Preparer, Sdk, checksum_error, features_in_use, raw_headers
 from ._seams import LAYERS
@@ -60,6 +60,7 @@ class _Exchange:
     outcome: Outcome | None = None  # Of the last try that was sent.
     ended: bool = False  # It is too late for another try.
     hit: bool = False
+    uncached: bool = False  # Its get is sent as it is, since a consistent read has failed.
 
 
 class HookedCall:
@@ -199,9 +200,12 @@ class HookedCall:
     def _through_caches(self, exchange: _Exchange, credentials: Credentials, headers: dict[str, str]) -> Outcome:
         def read() -> tuple[Json, Answer | None]:
             outcome = self._try(exchange, to_body(exchange.encoded | {"ConsistentRead": True}), credentials, headers)
+            if is_not_fresh(outcome):
+                exchange.request, exchange.uncached = None, True
+                return {"outcome": self._try(exchange, exchange.body, credentials, headers)}, None
             return {"outcome": outcome}, outcome if isinstance(outcome, Answer) and self._beneath.codec.decode("GetItem", outcome) else None
 
-        if self._caches.tables:
+        if self._caches.tables and not exchange.uncached:
             if exchange.operation == "GetItem" and (cache := self._caches.for_get(exchange.encoded)):
                 found = cache.get(exchange.encoded["Key"], credentials, read)
                 exchange.hit = self._call.cached = isinstance(found, Answer)

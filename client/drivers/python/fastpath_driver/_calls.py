@@ -28,6 +28,11 @@ def _is_refusal(outcome: Outcome, kinds: tuple[bytes, ...]) -> bool:
     return isinstance(outcome, Answer) and outcome.status == 400 and any(kind in outcome.body for kind in kinds)
 
 
+def is_not_fresh(outcome: Outcome) -> bool:
+    """A consistent read has failed only because it needs the pair."""
+    return _is_refusal(outcome, (b'#NotFreshException"',))
+
+
 def to_body(encoded: Json) -> bytes:
     return _to_json(encoded).encode()
 

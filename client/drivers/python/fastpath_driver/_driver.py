@@ -205,8 +205,13 @@ class Driver:
 
     def _by_cache(self, cache: TableCache, shortcut: Shortcut, call: Call, encoded: Json, credentials: Credentials) -> Json:
         def read() -> tuple[Json, Answer | None]:
-            # The client may have hooks by the time of a hit, and they expect typed items.
-            return self._send(self._process(), shortcut, call, encoded | {"ConsistentRead": True}, credentials, typed=True)
+            try:
+                # The client may have hooks by the time of a hit, and they expect typed items.
+                return self._send(self._process(), shortcut, call, encoded | {"ConsistentRead": True}, credentials, typed=True)
+            except self._client.exceptions.ClientError as error:
+                if error.response.get("Error", {}).get("Code") != "NotFreshException":
+                    raise
+            return self._send(self._process(), shortcut, call, encoded, credentials)[0], None
 
         found = cache.get(encoded["Key"], credentials, read)
         if not isinstance(found, Answer):

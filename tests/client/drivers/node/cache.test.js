@@ -41,6 +41,13 @@ const holdNext = (fake) => new Promise((arrived) => {
   });
 });
 
+it('gets go on uncached without the pair', async (test) => {
+  const { fake, db, misses } = await cached(test);
+  fake.answer = (call) => (call.input.ConsistentRead ? refusal('NotFreshException') : echo(call));
+  for (const { Item } of await Promise.all([db.get(get('a')), db.get(get('a'))])) assert.deepEqual(Item, { id: 'a' });
+  assert.deepEqual(await misses('a', 'a'), ['a', 'a']);
+});
+
 it('equal gets share one strong read, and each has its own objects', async (test) => {
   const { fake, db } = await cached(test);
   const take = async () => {

@@ -44,6 +44,11 @@ class Scripted(DriverTest):
             self.assertEqual(self.misses("aa", **more), "aa")
         self.assertEqual(status(self.db).calls.cached, 2)
 
+    def test_a_get_goes_on_uncached_without_the_pair(self):
+        self.server.serve = lambda request: refusal("NotFreshException") if b"ConsistentRead" in request.body else answer({"Item": KEY})
+        self.assertEqual([get(self.db)["Item"] for _ in range(2)], [KEY] * 2)
+        self.assertEqual((len(self.server.requests), status(self.db).calls.cached), (4, 0))
+
     def test_a_hit_consumes_no_capacity(self):
         def consumed(key, *kinds):
             return [get(self.db, key, ReturnConsumedCapacity=kind).get("ConsumedCapacity") for kind in kinds]
