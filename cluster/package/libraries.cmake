@@ -11,10 +11,17 @@ list(APPEND patterns client/* client/primitives/* client/streams/consumer_groups
 list(TRANSFORM patterns APPEND .h)
 file(GLOB FASTPATH_HEADERS CONFIGURE_DEPENDS RELATIVE ${PROJECT_SOURCE_DIR} ${patterns})
 
-# fastpath_header(NAME includes...): writes <fastpath/NAME> into the build tree.
+# fastpath_header(NAME includes...): writes <fastpath/NAME> into the build tree. It hides the macro OK of
+# <curses.h> from the enumerator of that name.
 function(fastpath_header name)
   list(JOIN ARGN "\"\n#include \"" includes)
-  file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/fastpath/${name} CONTENT "#pragma once\n#include \"@includes@\"\n" @ONLY)
+  file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/fastpath/${name} @ONLY CONTENT [[
+#pragma once
+#pragma push_macro("OK")
+#undef OK
+#include "@includes@"
+#pragma pop_macro("OK")
+]])
 endfunction()
 
 # Programs also have the folder fastpath/ itself on their include path. More short names would hide other headers.

@@ -1,4 +1,5 @@
 // The part of the host that uses the client. It is linked into a program, and into plugins.
+#define OK (0)  // As in <curses.h>.
 #include <fastpath/client.h>
 #include <fastpath/client/primitives/lease.h>
 #include <fastpath/client/streams/subscription.h>
@@ -7,6 +8,8 @@
 #include <cstdlib>
 
 #include "client/item.h"  // The host's own.
+
+static_assert(OK == 0);
 
 #if defined(asio) || defined(boost) || defined(ASIO_NO_DEPRECATED) || defined(ASIO_VERSION)
 #error "Fastpath's private asio has reached the host"
