@@ -54,6 +54,7 @@
 #include "node/io/gateway_server.h"
 #include "node/io/http.h"
 #include "node/io/keyless_gateway.h"
+#include "node/io/last_run.h"
 #include "node/io/machine.h"
 #include "node/io/network.h"
 #include "node/io/node_tls.h"
@@ -91,6 +92,7 @@ constexpr char kRemovedText[] =
 constexpr int kRunAgain = -1;  // Instead of an exit code.
 constexpr size_t kAwaitingCheckLimit = 64;
 constexpr Micros kTlsWatch_us = 1'000'000;
+constexpr Micros kLastRunEvery_us = 86'400'000'000;
 constexpr Micros kArchiveSaving_us = 5'000'000;  // One save takes less.
 constexpr Micros kArchiveWatch_us = 1'000'000;
 constexpr Micros kOtherNodesWatch_us = 1'000'000;
@@ -171,6 +173,8 @@ class Process {
     if (trial_ == nullptr) files.Update(dev::CheckUnmarked(config_.data));
     if (KeepsOlderProgram()) files.Update(CheckLayoutForHold(config_.data));
     files.Update(held_version_.status());
+    const int64_t started_us = clock_.Wall();
+    if (trial_ == nullptr) files.Update(CheckLastRun(config_.data, started_us / 1'000'000));
     if (trial_ == nullptr && config_.node.seeds.empty()) {
       files.Update(CheckPortsUnlessMember(config_));
     }
@@ -192,7 +196,8 @@ class Process {
     Signals signals(&executor_, [this](int signal) { OnSignal(signal); });
     process::LimitShutdown(kShutdownLimit);
     if (trial_ != nullptr) HoldSignals(false);
-    executor_.Post([this] {
+    executor_.Post([this, started_us] {
+      if (trial_ == nullptr) KeepLastRun(started_us);
       WatchTls();
       node_->Start();
     });
@@ -506,6 +511,13 @@ class Process {
         node_->settings().differences(),
         [](const auto& difference) { return difference.key() == "backup.master_keys_file"; }));
     executor_.At(clock_.Monotonic() + kOtherNodesWatch_us, [this] { WatchOtherNodes(); });
+  }
+
+  // It counts the days itself, so that a jump of the wall clock does not reach the file.
+  void KeepLastRun(int64_t now_us) {
+    NoteLastRun(config_.data, now_us / 1'000'000);
+    executor_.At(clock_.Monotonic() + kLastRunEvery_us,
+                 [this, now_us] { KeepLastRun(now_us + kLastRunEvery_us); });
   }
 
   void WatchTls() {

@@ -56,6 +56,20 @@ class Crashes(WithNodes):
         self.node.start()
         self.assertEqual(self.node.metric("recent_crashes"), 1)
 
+    def test_a_clock_that_is_years_ahead_needs_consent(self):
+        def start_after(days):
+            self.node.variables.update(LD_PRELOAD=os.environ["FASTPATH_SHIFTED_CLOCK"], RELEASE_CLOCK_SHIFT_S=str(days * 86400))
+            self.node.start()
+            self.node.end()
+
+        self.node.end()
+        start_after(360)
+        start_after(720)
+        with self.assertRaisesRegex(AssertionError, "(?s)ended with 2.*last ran 400 days ago.*remove .*/LAST_RUN"):
+            start_after(1120)
+        (self.node.data / "LAST_RUN").unlink()
+        start_after(1120)
+
     def end_in_apply(self, bug, times):
         self.node.call("DeleteItem", Key=key_of(0), **planted(bug))
         for _ in range(times - 1):
