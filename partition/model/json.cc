@@ -4,8 +4,8 @@
 #include <cstring>
 
 #include "absl/strings/escaping.h"
-#include "absl/strings/str_cat.h"
 #include "partition/model/json_escapes.h"
+#include "partition/model/json_marks.h"
 #include "partition/model/unstorable.h"
 
 namespace fastpath::model {
@@ -34,38 +34,11 @@ void AppendQuoted(std::string& out, std::string_view text) {
   out += '"';
 }
 
-std::string ExactBytes(const std::string& bytes) {
-  return "b64\"" + absl::Base64Escape(bytes) + '"';
-}
-
-// Always on one line.
-std::string ExactSet(const Value& set) {
-  std::string text = "<<";
-  const auto next = [&text]() -> std::string& { return text.size() > 2 ? text += ", " : text; };
-  if (set.is(Type::kNumberSet)) {
-    for (const Number& number : set.numbers()) next() += number.ToString();
-  } else if (set.is(Type::kBinarySet)) {
-    for (const std::string& bytes : set.strings()) next() += ExactBytes(bytes);
-  } else {
-    for (const std::string& member : set.strings()) AppendQuoted(next(), member);
+bool NeedsMark(const AttributeMap& map) {
+  for (const auto& [name, value] : map) {
+    if (!TypeOfJsonMark(name).empty()) return true;
   }
-  return text + ">>";
-}
-
-bool HasFormOfTypedValue(const AttributeMap& map) {
-  if (map.size() != 1) return false;
-  const auto& [name, value] = *map.begin();
-  if (value.is(Type::kString)) return name == "S" || name == "N" || name == "B";
-  if (value.is(Type::kBool)) return name == "BOOL" || name == "NULL";
-  if (value.is(Type::kList)) return name == "L" || name == "SS" || name == "NS" || name == "BS";
-  return value.is(Type::kMap) && name == "M";
-}
-
-// {"N":"7"} becomes {"\u004e":"7"}. That is the same JSON, but no reader takes it for a typed value
-// that lacks its option.
-void EscapeFirstName(std::string& text, size_t object) {
-  const size_t letter = text.find('"', object) + 1;
-  text.replace(letter, 1, absl::StrCat("\\u", absl::Hex(text[letter], absl::kZeroPad4)));
+  return HasFormOfTypedValue(map);
 }
 
 }  // namespace
@@ -204,25 +177,29 @@ void JsonWriter::Plain(const model::Value& value) {
 }
 
 void JsonWriter::Exact(const model::Value& value) {
-  const size_t start = text_.size();
   switch (value.type()) {
-    case Type::kBinary:
-      Raw(ExactBytes(value.text()));
-      return;
     case Type::kMap:
-      Item(value.map(), Dialect::kExact);
-      if (HasFormOfTypedValue(value.map())) EscapeFirstName(text_, start);
+      if (NeedsMark(value.map())) {
+        BeginObject().Name(kJsonMarkOfMap).Item(value.map(), Dialect::kExact).EndObject();
+      } else {
+        Item(value.map(), Dialect::kExact);
+      }
       return;
     case Type::kList:
       BeginArray();
       for (const model::Value& element : value.list()) Exact(element);
       EndArray();
       return;
+    case Type::kBinary:
     case Type::kStringSet:
     case Type::kNumberSet:
-    case Type::kBinarySet:
-      Raw(ExactSet(value));
+    case Type::kBinarySet: {
+      JsonWriter line;  // Without indentation.
+      line.BeginObject().Name(std::string(kJsonMarkPrefix).append(TypeName(value.type())));
+      line.Typed(value);
+      Raw(line.EndObject().text());
       return;
+    }
     default:
       Plain(value);
       return;

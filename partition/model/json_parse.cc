@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "partition/model/codec.h"
 #include "partition/model/json_escapes.h"
+#include "partition/model/json_marks.h"
 
 namespace fastpath::model {
 namespace {
@@ -162,6 +163,17 @@ class JsonValueBuilder {
     return Members(to.map(), depth + 1);
   }
 
+  bool MapOrMark(Value& to, int depth) {
+    const size_t begin = at_++;
+    std::string name;
+    if (More() && Text(name) && !TypeOfJsonMark(name).empty()) {
+      return Content(TypeOfJsonMark(name), to, depth) &&
+             (!More() || Fail(absl::StrCat("the mark \"", name, "\" must be the only member")));
+    }
+    at_ = begin;
+    return Map(to, depth);
+  }
+
   bool List(Value& to, int depth) {
     if (!Open('[', depth + 1)) return false;
     to = Value::List({});
@@ -213,7 +225,7 @@ class JsonValueBuilder {
       case '"':
         return Quoted('S', to);
       case '{':
-        return Map(to, depth);
+        return dialect_ == Dialect::kExact ? MapOrMark(to, depth) : Map(to, depth);
       case '[':
         return List(to, depth);
       case '<':

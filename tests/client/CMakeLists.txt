@@ -45,13 +45,14 @@ add_test(NAME client_first_use COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURR
 set_tests_properties(client_commands client_at_rest client_first_use PROPERTIES TIMEOUT 300 LABELS "slow;rocksdb"
   ENVIRONMENT "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/support")
 fastpath_needs(client_first_use PROGRAMS fastpath-pair)
-foreach(suite surprises where bulk bulk_faults bulk_writers import round_trip profiles completion restores search)
+foreach(suite surprises where bulk bulk_faults bulk_writers import round_trip tools_files profiles completion restores search)
   add_test(NAME client_cli_${suite} COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/cli/${suite}_test.py)
   set_tests_properties(client_cli_${suite} PROPERTIES TIMEOUT 300 LABELS "slow;rocksdb"
     ENVIRONMENT "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/support")
 endforeach()
 fastpath_needs(client_cli_surprises PROGRAMS fastpath-pair)
 fastpath_needs(client_cli_bulk_faults PACKAGES strace)
+fastpath_needs(client_cli_tools_files PACKAGES jq)
 fastpath_needs(client_cli_completion PACKAGES zsh)
 if(FASTPATH_BENCH)
   add_test(NAME client_namesakes COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/namesakes_test.py)

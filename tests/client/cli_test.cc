@@ -323,7 +323,8 @@ TEST_F(CliTest, WhatToGoOnWithCanBePasted) {
   ASSERT_EQ(Fastpath("table create log --partition-key id:S --sort-key at:B").code, 0);
   for (const auto& [at, text] : std::vector<std::pair<model::Value, std::string>>{
            {model::Value::String("it's"), R"(more: --start-after '{"at":"it\u0027s","id":"a"}')"},
-           {model::Value::Binary("it"), R"(more: --start-after '{"at":b64"aXQ=","id":"a"}')"}}) {
+           {model::Value::Binary("it"),
+            R"(more: --start-after '{"at":{"fastpath:B":"aXQ="},"id":"a"}')"}}) {
     server.Intercept([at = at](const api::Request& request, api::Reply& reply) {
       if (!request.has_query()) return false;
       *reply.mutable_page()->mutable_last_key() = Key("log", "a", at).ToProto();
@@ -694,7 +695,7 @@ TEST_F(CliTest, AnExportThatFailsLeavesTheLastOne) {
   };
   EXPECT_EQ(Fastpath("export books " + file).code, 0);
   EXPECT_EQ(content(), "{\"id\":\"a\"}\n");
-  EXPECT_EQ(Fastpath("export boks " + file).code, 1);
+  EXPECT_EQ(Fastpath("export boks --overwrite " + file).code, 1);
   EXPECT_EQ(content(), "{\"id\":\"a\"}\n");
   EXPECT_EQ(Fastpath("export books /dev/null").code, 0);
   const auto files = std::filesystem::directory_iterator(folder);
@@ -891,7 +892,7 @@ TEST_F(CliTest, AnExportKeepsBytes) {
   EXPECT_EQ(Fastpath(R"(--typed item put books '{"id":{"S":"a"},"b":{"B":"AAE="}}')").code, 0);
   Ran plain = Fastpath("export books");
   EXPECT_EQ(plain.code, 0);
-  EXPECT_THAT(plain.out, HasSubstr(R"("b":b64"AAE=")"));
+  EXPECT_THAT(plain.out, HasSubstr(R"("b":{"fastpath:B":"AAE="})"));
   EXPECT_THAT(Fastpath("--typed export books").out, HasSubstr(R"("b":{"B":"AAE="})"));
 }
 

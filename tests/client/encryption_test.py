@@ -127,9 +127,9 @@ class CommandLine(EncryptionTest):
         self.check_fails(("backup", "create", out, "--s3-sse", "AES256"), "only in S3", 2)
         self.assertFalse(out.exists())
 
-    def test_an_empty_folder_does_not_show_that_a_key_is_unused(self):
+    def test_an_empty_folder_gets_a_warning(self):
         self.backups.mkdir()
-        self.check_fails(("master-key", "list", self.keys, "--in", self.backups), "has no files")
+        self.check_fails(("master-key", "list", self.keys, "--in", self.backups), "has no files", 0)
 
     def test_a_cut_swapped_or_plain_file_is_refused_before_any_table_exists(self):
         plain, other, backup = self.back_up(), self.back_up(*self.keyed), self.back_up(*self.keyed)

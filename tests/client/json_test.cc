@@ -182,8 +182,11 @@ TEST(Json, WriterIndents) {
 TEST(Json, TheExactDialectKeepsSetsAndBytes) {
   const Item item = MakeItem({{"b", Binary("x")}, {"m", Map({{"k", StringSet({">>", "y"})}})}});
   const std::string text = R"({"b":b64"eA==","m":{"k":<<">>", "y">>}})";
-  EXPECT_EQ(JsonWriter().Item(item, Dialect::kExact).text(), text);
+  const std::string marked = R"({"b":{"fastpath:B":"eA=="},"m":{"k":{"fastpath:SS":[">>","y"]}}})";
+  EXPECT_EQ(JsonWriter().Item(item, Dialect::kExact).text(), marked);
   JsonParser parser;
+  EXPECT_EQ(*parser.ParseItem(marked, Dialect::kExact), item);
+  EXPECT_NE(*parser.ParseItem(marked, Dialect::kPlain), item);
   EXPECT_EQ(*parser.ParseItem(text, Dialect::kExact), item);
   EXPECT_FALSE(parser.ParseItem(text, Dialect::kPlain).ok());
   EXPECT_THAT(*parser.SplitObject(text),

@@ -82,7 +82,7 @@ TEST_F(IndexesTest, TheCommandLineQueriesAndScansThem) {
   EXPECT_EQ(
       Said(query +
            R"(--key-condition stage=:s --filter-expression n=:n --values {":s":"open",":n":2})"),
-      R"({"cost":11,"n":2,"note":"x","stage":"open","tag":b64"AP8=","who":"u2"})"
+      R"({"cost":11,"n":2,"note":"x","stage":"open","tag":{"fastpath:B":"AP8="},"who":"u2"})"
       "\n");
   EXPECT_THAT(Said(query + R"("open" --json --whole-items)"), HasSubstr(R"("note":"x")"));
   EXPECT_THAT(Said(query + R"("open" --fields n --capacity)"),
@@ -90,7 +90,7 @@ TEST_F(IndexesTest, TheCommandLineQueriesAndScansThem) {
   EXPECT_THAT(Said(query + R"("open" --start-after {"who":"u2","n":2})", 1),
               HasSubstr("exactly cost, n, stage, who"));
   EXPECT_EQ(Said(R"(item query orders "u1" --index by_cost --sort-lt 10)"),
-            R"({"cost":9,"n":4,"note":"x","stage":"open","tag":b64"AP8=","who":"u1"})"
+            R"({"cost":9,"n":4,"note":"x","stage":"open","tag":{"fastpath:B":"AP8="},"who":"u1"})"
             "\n");
   for (const std::string index : {"by_stage", "by_cost", "by_tag"}) {
     const std::string scan = "--typed item scan orders --index " + index;

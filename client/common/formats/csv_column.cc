@@ -7,6 +7,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "client/common/formats/json_form.h"
 #include "client/common/formats/spelling.h"
 #include "partition/model/shell_word.h"
 #include "partition/model/text_list.h"
@@ -165,6 +166,8 @@ std::optional<std::string> PlainDigits(std::string_view cell, Decimal decimal) {
 void ColumnGuess::See(std::string_view cell, uint64_t line) {
   if (cell.empty()) return;
   any_ = true;
+  all_json_ = all_json_ && (cell.starts_with('{') || cell.starts_with('[')) &&
+              !FindJsonProblem(cell, Dialect::kExact);
   if (all_bool_ && !TruthOf(cell)) all_bool_ = false;
   const auto point = PlainDigits(cell, Decimal::kPoint);
   const auto comma = PlainDigits(cell, Decimal::kComma);
@@ -218,6 +221,17 @@ absl::StatusOr<model::Number> ReadNumber(const Column& column, std::string_view 
   return wrong("not a number that an item can hold: at most 38 digits, below 1E126");
 }
 
+std::optional<Value> ValueOfTypedCell(std::string_view cell, JsonParser& parser) {
+  cell = WithoutBlanks(cell);
+  const bool list = cell.starts_with('[');
+  if ((!list && !cell.starts_with('{')) || cell.find(':') == cell.npos) return std::nullopt;
+  const std::string text(cell);
+  absl::StatusOr<Value> value = parser.ParseValue(text, Dialect::kTyped);
+  if (!value.ok())
+    value = parser.ParseValue((list ? R"({"L":)" : R"({"M":)") + text + "}", Dialect::kTyped);
+  return value.ok() ? std::optional(*std::move(value)) : std::nullopt;
+}
+
 absl::StatusOr<Value> ReadCell(const Column& column, std::string cell, JsonParser& parser) {
   const auto wrong = [&](std::string_view what) {
     return absl::InvalidArgumentError(absl::StrCat(
@@ -229,6 +243,11 @@ absl::StatusOr<Value> ReadCell(const Column& column, std::string cell, JsonParse
                            " makes it texts)")
             : ""));
   };
+  if (column.decodes) {
+    if (std::optional<Value> typed = ValueOfTypedCell(cell, parser)) return *std::move(typed);
+    if (column.dynamodb && cell == "{}") return Value::Map({});
+    if (column.dynamodb && cell == "[]") return Value::List({});
+  }
   const bool quoted = column.escaped && cell.starts_with('\'');
   if (quoted) cell.erase(0, 1);
   switch (column.type) {
@@ -255,7 +274,9 @@ absl::StatusOr<Value> ReadCell(const Column& column, std::string cell, JsonParse
     case CellType::kJson: {
       absl::StatusOr<Value> value = parser.ParseValue(WithoutBlanks(cell), Dialect::kExact);
       if (!value.ok()) return wrong(absl::StrCat("no JSON: ", parser.problem().what));
-      return value;
+      if (!column.decodes || TypedLookalikeIn(*value, cell).empty()) return value;
+      return wrong(absl::StrCat("only partly DynamoDB's JSON. To store it as it is, change the ",
+                                "heading to \"", column.name, ":", WordOf(column.type), "\""));
     }
   }
   return wrong("of no type");

@@ -62,6 +62,7 @@ class ColumnGuess {
   bool truth_values() const { return any_ && all_bool_; }
   // A cell that is a different number with a decimal point and with a decimal comma.
   const std::string& unclear() const { return unclear_; }
+  bool all_json() const { return any_ && all_json_; }  // All cells are maps or lists.
   // The first cell that is no number, like "n/a" or "$5", if most others are; otherwise null.
   const Seen* odd() const {
     return id_.line == 0 && others_ > 0 && numbers_ > others_ ? &other_ : nullptr;
@@ -73,7 +74,7 @@ class ColumnGuess {
 
  private:
   bool any_ = false;
-  bool all_bool_ = true, all_point_ = true, all_comma_ = true;
+  bool all_json_ = true, all_bool_ = true, all_point_ = true, all_comma_ = true;
   uint64_t numbers_ = 0, others_ = 0;
   std::string unclear_;
   // The first cell of each kind. An id has leading zeros or a similar sign.
@@ -85,9 +86,16 @@ struct Column {
   CellType type = CellType::kText;
   Decimal decimal = Decimal::kPoint;  // kUnknown: ambiguous cells are refused.
   bool guessed = false;
-  bool open = false;     // It had no cell so far, so its first one decides the type.
-  bool escaped = false;  // Its heading has a type.
+  bool open = false;      // It had no cell so far, so its first one decides the type.
+  bool escaped = false;   // Its heading has a type.
+  bool told = false;      // --types names it.
+  bool decodes = false;   // A cell with DynamoDB's JSON is read as its value.
+  bool dynamodb = false;  // It has had such a cell, so {} and [] are a map and a list too.
 };
+
+// The value of a cell with DynamoDB's JSON: {"S":"a"}, or a map or list of such values, as AWS's
+// console writes them. Nothing for any other cell, also for {} and [].
+std::optional<model::Value> ValueOfTypedCell(std::string_view cell, JsonParser& parser);
 
 // InvalidArgument: the cell is not of the column's type.
 absl::StatusOr<model::Value> ReadCell(const Column& column, std::string cell, JsonParser& parser);

@@ -1,12 +1,14 @@
 #include "client/common/formats/csv_reader.h"
 
 #include <algorithm>
+#include <array>
 #include <set>
 #include <utility>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "client/common/formats/csv_structure.h"
 #include "client/common/formats/spelling.h"
 #include "partition/model/encoded.h"
 #include "partition/model/key_schema.h"
@@ -60,6 +62,19 @@ std::string NameOf(char separator) {
   return separator == '\t' ? "tabs" : absl::StrCat("\"", std::string(1, separator), "\"");
 }
 
+// For a column of texts that may be meant as maps and lists. Empty if it is none.
+std::string AdviceOnNested(const std::string& name, const ColumnGuess& guess) {
+  if (guess.all_json()) {
+    return absl::StrCat("column \"", name,
+                        "\" looks like JSON. For maps and lists, import it with ",
+                        TypesOption(name, CellType::kJson));
+  }
+  const auto begins = [&](const char* start) { return guess.example().starts_with(start); };
+  if (std::ranges::none_of(std::array{"{\"", "{'", "[\"", "['", "[{"}, begins)) return "";
+  return absl::StrCat("column \"", name, "\" looks like maps or lists, but not all its cells are ",
+                      "JSON, so they stay texts");
+}
+
 }  // namespace
 
 CsvReader::CsvReader(Input& input, const api::Table& table, std::map<std::string, CellType> types,
@@ -97,7 +112,9 @@ std::optional<Record> CsvReader::Next() {
     if (!model::IsUtf8(input_.rest().substr(0, row.end))) {
       record.item = absl::InvalidArgumentError(kNotUtf8Message);
     } else if (row.problem.empty()) {
-      if (IsEmpty(row.cells)) {
+      const bool structure = IsStructure(row.cells, record.line);
+      if (structure && rows_left_out_++ == 0) first_line_left_out_ = record.line;
+      if (structure || IsEmpty(row.cells)) {
         input_.Take(row.end);
         continue;
       }
@@ -112,7 +129,42 @@ std::optional<Record> CsvReader::Next() {
   return std::nullopt;
 }
 
-void CsvReader::GuessByFirstCell(Column& column, std::string_view cell) const {
+std::string CsvReader::Remark() const {
+  if (rows_left_out_ == 0) return "";
+  return absl::StrCat("line ", first_line_left_out_,
+                      rows_left_out_ > 1 ? absl::StrCat(" and ", rows_left_out_ - 1, " more") : "",
+                      ": left out, as a repeated header, a rule or a count of rows");
+}
+
+bool CsvReader::IsStructure(const std::vector<std::string>& cells, uint64_t line) const {
+  if (cells.size() == 1 && IsCountOfRows(cells[0])) return true;
+  return (line == header_line_ + 1 && IsRule(cells)) || RepeatsHeader(cells, headings_);
+}
+
+// The cells below the header of another file would get the wrong names.
+absl::Status CsvReader::CheckNoOtherHeader(const std::vector<std::string>& cells) const {
+  const auto key = std::ranges::find(columns_, table_.partition_key().name(), &Column::name);
+  const auto place = static_cast<size_t>(key - columns_.begin());
+  if (key == columns_.end() || key->told || place >= cells.size()) return absl::OkStatus();
+  const auto is_heading = [&](const std::string& cell) {
+    return std::ranges::any_of(headings_,
+                               [&](const std::string& name) { return IsHeadingOf(cell, name); });
+  };
+  if (!IsHeadingOf(cells[place], headings_[place]) &&
+      !(std::ranges::all_of(cells, is_heading) && std::ranges::any_of(cells, [&](const auto& cell) {
+          return IsHeadingOf(cell, headings_[place]);
+        }))) {
+    return absl::OkStatus();
+  }
+  return absl::InvalidArgumentError(
+      absl::StrCat("this row looks like another header. Give each file to import by its name. If "
+                   "the row is an item, add ",
+                   TypesOption(key->name, key->type)));
+}
+
+void CsvReader::GuessByFirstCell(Column& column, std::string_view cell) {
+  if (ValueOfTypedCell(cell, parser_)) column.dynamodb = true;
+  if (column.dynamodb && (cell.starts_with('{') || cell.starts_with('['))) return;
   ColumnGuess guess;
   guess.See(WithoutBlanks(cell), input_.line());
   column.open = guess.empty();
@@ -122,6 +174,7 @@ void CsvReader::GuessByFirstCell(Column& column, std::string_view cell) const {
 }
 
 absl::StatusOr<model::Item> CsvReader::ItemOf(std::vector<std::string> cells) {
+  if (absl::Status header = CheckNoOtherHeader(cells); !header.ok()) return header;
   if (cells.size() < columns_.size()) {
     return absl::InvalidArgumentError(
         absl::StrCat("the row has ", cells.size(), " cells, and the header ", columns_.size()));
@@ -134,10 +187,11 @@ absl::StatusOr<model::Item> CsvReader::ItemOf(std::vector<std::string> cells) {
     if (!named || (columns_[i].type != CellType::kText && columns_[i].type != CellType::kAny)) {
       cells[i] = std::string(WithoutBlanks(cells[i]));
     }
-    if (cells[i].empty()) continue;
+    if (cells[i].empty() || (!named && i == 0 && IsRowNumber(cells[i]))) continue;
     if (!named) {
       return absl::InvalidArgumentError(
-          absl::StrCat("\"", cells[i], "\" is in column ", i + 1, ", which has no name"));
+          absl::StrCat("\"", cells[i], "\" is in column ", i + 1,
+                       ", which has no name: give it one in the header"));
     }
     absl::StatusOr<model::Value> value = ReadCell(columns_[i], std::move(cells[i]), parser_);
     if (!value.ok()) return value.status();
@@ -150,7 +204,7 @@ model::Item CsvReader::CellsOf(const std::vector<std::string>& cells) {
   std::vector<model::AttributeMap::Entry> attributes;
   for (size_t i = 0; i < std::min(cells.size(), columns_.size()); ++i) {
     const std::string cell(WithoutBlanks(cells[i]));
-    if (cell.empty()) continue;
+    if (cell.empty() || columns_[i].name.empty()) continue;
     attributes.emplace_back(
         columns_[i].name,
         ReadCell(columns_[i], cell, parser_).value_or(model::Value::String(cell)));
@@ -166,7 +220,8 @@ absl::Status CsvReader::Prepare() {
   const absl::StatusOr<CsvHeader> header = TakeHeader(input_, table_);
   if (!header.ok() || header->names.empty()) return header.status();
   style_ = header->style;
-  wrong_line_ = header->line;
+  wrong_line_ = header_line_ = header->line;
+  headings_ = header->names;
   if (header->after_titles) {
     notes_.push_back(
         absl::StrCat("line ", header->line, " is the header; the lines above are left out"));
@@ -192,7 +247,8 @@ absl::Status CsvReader::NameColumns(const CsvHeader& header) {
     if (!name.empty() && !seen.insert(name).second) {
       return absl::InvalidArgumentError(absl::StrCat("two columns are named \"", name, "\""));
     }
-    columns_.push_back({.name = name, .escaped = header.types[columns_.size()].has_value()});
+    const bool typed = header.types[columns_.size()].has_value();
+    columns_.push_back({.name = name, .escaped = typed, .decodes = !typed});
   }
   while (columns_.back().name.empty()) columns_.pop_back();  // Separators at the end of each row.
   return absl::OkStatus();
@@ -252,7 +308,9 @@ absl::Status CsvReader::TakeToldTypes(const std::vector<std::string>& names) {
   for (size_t i = 0; i < wanted.size(); ++i) {
     if ((*found)[i] < 0) return wrong("there is no column \"", wanted[i], "\"");
     const std::string& name = columns_[(*found)[i]].name;
-    types_[name] = told.at(wanted[i]);
+    const CellType type = types_[name] = told.at(wanted[i]);
+    columns_[(*found)[i]].told = true;
+    columns_[(*found)[i]].decodes &= type == CellType::kJson || type == CellType::kAny;
     if (name == wanted[i] || names[(*found)[i]] == wanted[i]) continue;
     notes_.push_back(
         absl::StrCat("--types: \"", wanted[i], "\" is taken for the column \"", name, "\""));
@@ -270,14 +328,15 @@ absl::Status CsvReader::TakeKeysTypes() {
     if (told == type || (!role.required && json)) continue;
     return absl::InvalidArgumentError(
         absl::StrCat("\"", role.name, "\" is ", role.what, ", of type ", WordOf(type),
-                     ", but --types or the header says ", WordOf(told)));
+                     ", but --types or the header says ", WordOf(told), ". To convert it, use ",
+                     TypesOption(role.name, type)));
   }
   return absl::OkStatus();
 }
 
 // ------------------------------------------------------------------ the types
 
-std::vector<ColumnGuess> CsvReader::LookAtRows() const {
+std::vector<ColumnGuess> CsvReader::LookAtRows() {
   std::vector<ColumnGuess> guesses(columns_.size());
   // Always sample the same rows, however much was read at once.
   const bool whole = input_.rest().size() < kTypeSampleBytes;
@@ -286,8 +345,13 @@ std::vector<ColumnGuess> CsvReader::LookAtRows() const {
   while (!rest.empty()) {
     const CsvRow row = CutRow(rest, style_, /*last=*/whole);
     if (row.goes_on) break;
-    for (size_t i = 0; i < std::min(row.cells.size(), guesses.size()); ++i) {
-      guesses[i].See(WithoutBlanks(row.cells[i]), line);
+    const bool data = !IsStructure(row.cells, line) && CheckNoOtherHeader(row.cells).ok();
+    for (size_t i = 0; data && i < std::min(row.cells.size(), guesses.size()); ++i) {
+      if (columns_[i].decodes && ValueOfTypedCell(row.cells[i], parser_)) {
+        columns_[i].dynamodb = true;
+      } else {
+        guesses[i].See(WithoutBlanks(row.cells[i]), line);
+      }
     }
     line += static_cast<uint64_t>(std::count(rest.begin(), rest.begin() + row.end, '\n'));
     rest.remove_prefix(row.end);
@@ -298,6 +362,7 @@ std::vector<ColumnGuess> CsvReader::LookAtRows() const {
 absl::Status CsvReader::GuessTypes(const std::vector<ColumnGuess>& guesses) {
   for (size_t i = 0; i < columns_.size(); ++i) {
     Column& column = columns_[i];
+    if (column.name.empty()) continue;
     if (const auto told = types_.find(column.name); told != types_.end()) {
       column.type = told->second;
       continue;
@@ -379,6 +444,14 @@ void CsvReader::NoteTexts(const std::vector<ColumnGuess>& guesses) {
   std::vector<std::string> texts, warnings;
   for (size_t i = 0; i < columns_.size(); ++i) {
     const std::string& name = columns_[i].name;
+    if (i == 0 && name.empty() && !guesses[i].empty())
+      warnings.emplace_back("column 1 has no name, so its row numbers are left out");
+    if (columns_[i].dynamodb) {
+      warnings.push_back(absl::StrCat(
+          "column \"", name, "\" has DynamoDB's JSON, which becomes values. For texts, use ",
+          TypesOption(name, CellType::kText)));
+      if (guesses[i].empty() || guesses[i].all_json()) continue;
+    }
     if (name.empty() || columns_[i].guessed || types_.contains(name)) continue;
     if (columns_[i].open && input_.rest().size() >= kTypeSampleBytes) {
       warnings.push_back(absl::StrCat("column \"", name,
@@ -390,11 +463,8 @@ void CsvReader::NoteTexts(const std::vector<ColumnGuess>& guesses) {
     if (const std::string why = guesses[i].WhyNoNumbers(); !why.empty()) {
       warnings.push_back(absl::StrCat("all cells of column \"", name, "\" become texts: ", why));
     }
-    if (example.starts_with("{\"") || example.starts_with("[\"") || example.starts_with("[{") ||
-        (example.starts_with('[') && example.ends_with(']'))) {
-      warnings.push_back(absl::StrCat("column \"", name, "\" looks like JSON. For maps and lists, ",
-                                      "import it with ", TypesOption(name, CellType::kJson)));
-    }
+    if (std::string advice = AdviceOnNested(name, guesses[i]); !advice.empty())
+      warnings.push_back(std::move(advice));
   }
   if (!texts.empty()) notes_.push_back("texts: " + absl::StrJoin(texts, ", "));
   notes_.insert(notes_.end(), warnings.begin(), warnings.end());

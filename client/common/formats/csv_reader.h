@@ -1,6 +1,7 @@
 // Reads items from CSV with a header (csv_header.h), also with semicolons, tabs or bars between
 // cells. A column whose name is like a key of the table gets that name (spelling.h). An empty
-// cell means that the item does not have the attribute.
+// cell means that the item does not have the attribute. Rows and columns that are no data
+// (csv_structure.h) are left out.
 #pragma once
 
 #include <map>
@@ -26,6 +27,7 @@ class CsvReader : public Reader {
   std::optional<Record> Next() override;
   std::string About() const override { return about_; }
   std::vector<std::string> Notes() const override { return notes_; }
+  std::string Remark() const override;
   bool tabular() const override { return true; }
 
  private:
@@ -38,11 +40,13 @@ class CsvReader : public Reader {
   absl::Status TakeKeysTypes();
   absl::Status GuessTypes(const std::vector<ColumnGuess>& guesses);
   absl::Status ChooseDecimal(const std::vector<ColumnGuess>& guesses);
-  std::vector<ColumnGuess> LookAtRows() const;
+  std::vector<ColumnGuess> LookAtRows();
   void Describe();
   void NoteTexts(const std::vector<ColumnGuess>& guesses);
 
-  void GuessByFirstCell(Column& column, std::string_view cell) const;
+  bool IsStructure(const std::vector<std::string>& cells, uint64_t line) const;
+  absl::Status CheckNoOtherHeader(const std::vector<std::string>& cells) const;
+  void GuessByFirstCell(Column& column, std::string_view cell);
   absl::StatusOr<model::Item> ItemOf(std::vector<std::string> cells);
   model::Item CellsOf(const std::vector<std::string>& cells);
   Record Last(std::string what);
@@ -54,10 +58,14 @@ class CsvReader : public Reader {
   Decimal decimal_;
   CsvStyle style_;
   std::vector<Column> columns_;
+  std::vector<std::string> headings_;  // The names as the file spells them.
   JsonParser parser_;
   std::string about_;
   std::vector<std::string> notes_;
   uint64_t wrong_line_ = 1;  // The line of an error that Prepare() finds.
+  uint64_t header_line_ = 1;
+  uint64_t rows_left_out_ = 0;
+  uint64_t first_line_left_out_ = 0;
   bool begun_ = false;
   bool ended_ = false;
 };

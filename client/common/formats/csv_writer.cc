@@ -9,10 +9,10 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
+#include "client/common/formats/csv_structure.h"
 #include "client/common/formats/spelling.h"
 #include "partition/model/index.h"
 #include "partition/model/json.h"
-#include "partition/model/key_schema.h"
 
 namespace fastpath::client::formats {
 namespace {
@@ -43,26 +43,26 @@ CellType CellTypeOfValue(const model::Value& value) {
   return value.is(model::Type::kBinary) ? CellType::kBinary : CellType::kJson;
 }
 
-// The reader skips a row of blanks.
+// The reader skips a row of blanks, and one that is a rule or a count of rows.
 bool NeedsApostrophe(const std::string& text) {
   return LooksLikeFormula(text) || text.starts_with('\'') ||
-         absl::StripAsciiWhitespace(text).empty();
+         absl::StripAsciiWhitespace(text).empty() || IsRuleCell(text) || IsCountOfRows(text);
 }
 
 std::string CellText(const std::string& text, bool escaped) {
   return QuotedIfNeeded(escaped ? "'" + text : text);
 }
 
-std::string CellOfValue(const model::Value& value, CellType column) {
+std::string CellOfValue(const model::Value& value, const std::string& name, CellType column) {
   if (column == CellType::kBinary) {
     const std::string base64 = absl::Base64Escape(value.text());
-    return CellText(base64, NeedsApostrophe(base64));
+    return CellText(base64, NeedsApostrophe(base64) || IsHeadingOf(base64, name));
   }
   if (!value.is(model::Type::kString))
     return QuotedIfNeeded(JsonWriter().Value(value, Dialect::kExact).Take());
   const std::string& text = value.text();
-  return CellText(text,
-                  NeedsApostrophe(text) || (column == CellType::kAny && LooksLikeValue(text)));
+  return CellText(text, NeedsApostrophe(text) || IsHeadingOf(text, name) ||
+                            (column == CellType::kAny && LooksLikeValue(text)));
 }
 
 bool NameNeedsApostrophe(const std::string& name) {
@@ -85,14 +85,14 @@ void CsvWriter::See(const std::string& name, const model::Value& value) {
   if (value.is(model::Type::kBinary))
     seen.escaped |= NeedsApostrophe(absl::Base64Escape(value.text()));
   if (!value.is(model::Type::kString)) return;
-  seen.escaped |= NeedsApostrophe(value.text());
+  seen.escaped |= NeedsApostrophe(value.text()) || IsHeadingOf(value.text(), name);
   seen.ambiguous |= LooksLikeValue(value.text());
 }
 
 bool CsvWriter::NeedsType(const std::string& name, const Seen& seen) const {
   if (std::string cut = name; seen.escaped || NameNeedsApostrophe(name) || TakeTypeOfHeading(cut))
     return true;
-  if (model::KeySchema(table_).Has(name) || seen.types.empty()) return false;
+  if (seen.types.empty()) return false;
   const CellType type = seen.type();
   // The reader expects these attributes to have their names and types.
   const auto misfits = [&](const std::string& known, CellType wanted) {
@@ -112,7 +112,7 @@ std::string CsvWriter::Header(const std::vector<std::string>& names) {
   std::vector<std::string> cells;
   for (const std::string& name : names) {
     const Seen& seen = seen_[name];
-    columns_.push_back(seen.type());
+    columns_.push_back({.name = name, .type = seen.type()});
     cells.push_back(CellText(NeedsType(name, seen) ? name + ":" + WordOf(seen.type()) : name,
                              NameNeedsApostrophe(name)));
   }
@@ -123,7 +123,7 @@ std::string CsvWriter::Row(const std::vector<const model::Value*>& values) const
   std::string row;
   for (size_t i = 0; i < columns_.size(); ++i) {
     if (i > 0) row += ',';
-    if (values[i] != nullptr) row += CellOfValue(*values[i], columns_[i]);
+    if (values[i] != nullptr) row += CellOfValue(*values[i], columns_[i].name, columns_[i].type);
   }
   return row.empty() ? "\"\"" : row;  // Readers skip an empty line.
 }

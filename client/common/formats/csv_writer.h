@@ -1,5 +1,6 @@
 // Writes CSV that suits spreadsheets, and that CsvReader reads back exactly. A heading gets a type
-// (csv_column.h) only if the reader would otherwise guess wrongly. Not thread-safe.
+// (csv_column.h) only if the reader would otherwise guess wrongly, also for a table with other
+// keys. Not thread-safe.
 #pragma once
 
 #include <map>
@@ -37,7 +38,7 @@ class CsvWriter {
 
   const api::Table table_;
   std::map<std::string, Seen> seen_;
-  std::vector<CellType> columns_;
+  std::vector<Column> columns_;
 };
 
 }  // namespace fastpath::client::formats

@@ -14,6 +14,7 @@
 #include "partition/model/codec.h"
 #include "partition/model/encoded.h"
 #include "partition/model/json_escapes.h"
+#include "partition/model/json_marks.h"
 
 namespace fastpath::client::formats {
 namespace {
@@ -64,8 +65,9 @@ bool IsSafeName(std::string_view name) {
   return name != "__proto__" && name != "N" && name != "NS";
 }
 
-// The exact dialect escapes such a name in a map that would look like a typed value.
-bool MayBeNameOfType(std::string_view name) {
+// The exact dialect may mark a map that has such a name.
+bool MayNeedMark(std::string_view name) {
+  if (name.starts_with(model::kJsonMarkPrefix)) return true;
   return name.size() <= 4 && std::ranges::all_of(name, [](char c) { return c >= 'A' && c <= 'Z'; });
 }
 
@@ -91,7 +93,7 @@ class ItemWriter {
       if (!model::TakeBytes(in, name) || model::CompareNames(name, last) <= 0) return false;
       if (name.size() > model::kAttributeNameLimitBytes) return false;
       if (kPlain && !IsSafeName(name)) return false;
-      if (kForm == Form::kExact && depth > 0 && last.empty() && MayBeNameOfType(name)) return false;
+      if (kForm == Form::kExact && depth > 0 && MayNeedMark(name)) return false;
       last.empty() ? Put("\"") : Put(",\"");
       if (!Text(name)) return false;
       Put("\":");

@@ -123,4 +123,16 @@ std::optional<std::string_view> FindMember(std::string_view object, std::string_
   return std::nullopt;
 }
 
+std::vector<std::string_view> ElementsOf(std::string_view list) {
+  std::vector<std::string_view> elements;
+  while (list.starts_with(elements.empty() ? '[' : ',')) {
+    list.remove_prefix(1 + CountSpace(list.substr(1)));
+    const JsonCut cut = CutJson(list);
+    if (cut.state != State::kWhole || cut.end == 0) break;
+    elements.push_back(list.substr(0, cut.end));
+    list.remove_prefix(cut.end + CountSpace(list.substr(cut.end)));
+  }
+  return elements;
+}
+
 }  // namespace fastpath::client::formats

@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace fastpath::client::formats {
 
@@ -43,6 +44,8 @@ class JsonMembers {
 
 // The value of a member, if there is one.
 std::optional<std::string_view> FindMember(std::string_view object, std::string_view name);
+// The elements of a list, up to the first that is broken. Empty for any other value.
+std::vector<std::string_view> ElementsOf(std::string_view list);
 
 size_t CountSpace(std::string_view text);  // White space at its beginning.
 

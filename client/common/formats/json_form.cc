@@ -1,13 +1,15 @@
 #include "client/common/formats/json_form.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/common/formats/json.h"
 #include "client/common/formats/json_cut.h"
-#include "partition/expression/rules.h"
+#include "partition/model/json_marks.h"
+#include "partition/model/shell_word.h"
 
 namespace fastpath::client::formats {
 namespace {
@@ -24,6 +26,7 @@ std::optional<Dialect> DialectOfKey(std::string_view value) {
   JsonMembers members(value);
   if (!members.Next() || !members.value().starts_with('"')) return std::nullopt;
   const std::string& type = members.name();
+  if (model::TypeOfJsonMark(type) == "B") return Dialect::kExact;
   if (type != "S" && type != "N" && type != "B") return std::nullopt;
   return Dialect::kTyped;
 }
@@ -35,6 +38,11 @@ std::optional<Dialect> DialectOfItem(std::string_view object, const api::Table& 
   return DialectOfKey(*partition);
 }
 
+std::string SeveralTables(const std::vector<std::string>& names, const api::Table& table) {
+  return absl::StrCat("it has items of several tables, none of them \"", table.name(),
+                      "\": ", absl::StrJoin(names, ", "));
+}
+
 // Chooses the table in a batch of requests or answers. If the batch has only one table, its name
 // may differ.
 ListForm ByTable(std::string_view tables, std::vector<std::string> path, std::string what,
@@ -44,8 +52,7 @@ ListForm ByTable(std::string_view tables, std::vector<std::string> path, std::st
   const bool named = std::find(names.begin(), names.end(), table.name()) != names.end();
   ListForm form{std::move(path), std::move(what), ""};
   if (!named && names.size() != 1) {
-    form.problem = absl::StrCat("it has items of several tables, none of them \"", table.name(),
-                                "\": ", absl::StrJoin(names, ", "));
+    form.problem = SeveralTables(names, table);
     return form;
   }
   form.path.push_back(named ? table.name() : names[0]);
@@ -68,6 +75,46 @@ bool AreRequests(std::string_view object) {
     any = true;
   }
   return any;
+}
+
+// Older files have {"\u004e":"7"} instead of the mark.
+bool HasMapOnPurpose(std::string_view text, std::string_view member) {
+  const std::string escaped = absl::StrCat("\"\\u", absl::Hex(member[0], absl::kZeroPad4),
+                                           std::string(member.substr(1)), "\"");
+  if (text.find(escaped) != text.npos) return true;
+  const std::string mark = absl::StrCat("\"", std::string(model::kJsonMarkOfMap), "\"");
+  for (size_t at = text.find(mark); at != text.npos; at = text.find(mark, at + 1)) {
+    JsonMembers marked(text.substr(std::min(text.find('{', at), text.size())));
+    if (marked.Next() && marked.name() == member) return true;
+  }
+  return false;
+}
+
+// The elements of a list that is a member of the object, if it has one.
+std::vector<std::string_view> ElementsAt(std::string_view object, std::string_view name) {
+  return ElementsOf(FindMember(object, name).value_or(""));
+}
+
+std::string NameOfModelTable(std::string_view table) {
+  const auto name =
+      JsonParser().ParseValue(FindMember(table, "TableName").value_or(""), Dialect::kPlain);
+  return name.ok() && name->is(model::Type::kString) ? name->text() : "";
+}
+
+// jq's path from the value to an item, or to each item of a list.
+std::optional<std::string> PathToItems(std::string_view value, const api::Table& table, int depth) {
+  constexpr int kSearchedLevels = 4;
+  if (DialectOfItem(value, table)) return "";
+  if (depth == kSearchedLevels) return std::nullopt;
+  if (const auto elements = ElementsOf(value); !elements.empty()) {
+    const auto below = PathToItems(elements[0], table, depth + 1);
+    return below ? std::optional("[]" + *below) : std::nullopt;
+  }
+  for (JsonMembers members(value); members.Next();) {
+    if (const auto below = PathToItems(members.value(), table, depth + 1))
+      return absl::StrCat("[", JsonWriter().String(members.name()).text(), "]", *below);
+  }
+  return std::nullopt;
 }
 
 }  // namespace
@@ -108,9 +155,39 @@ std::optional<ListForm> RecogniseList(std::string_view object, bool whole,
   return std::nullopt;
 }
 
-std::string NameOfMapOnPurpose(std::string_view member) {
-  return absl::StrCat("\"\\u", absl::Hex(member[0], absl::kZeroPad4), std::string(member.substr(1)),
-                      "\"");
+std::optional<ModelForm> RecogniseModel(std::string_view object, const api::Table& table) {
+  const std::vector<std::string_view> tables = ElementsAt(object, "DataModel");
+  if (tables.empty() || !FindMember(object, "ModelName") || RecogniseItem(object, table))
+    return std::nullopt;
+  std::vector<std::string> names;
+  for (const std::string_view each : tables) names.push_back(NameOfModelTable(each));
+  const size_t place =
+      tables.size() == 1 ? 0 : std::ranges::find(names, table.name()) - names.begin();
+  ModelForm form;
+  if (place == tables.size()) {
+    form.problem = SeveralTables(names, table);
+    return form;
+  }
+  form.what = absl::StrCat("a model of NoSQL Workbench, table ", names[place],
+                           tables.size() > 1 ? " (others are left out)" : "");
+  form.items = ElementsAt(tables[place], "TableData");
+  for (const std::string_view facet : ElementsAt(tables[place], "TableFacets"))
+    std::ranges::copy(ElementsAt(facet, "TableData"), std::back_inserter(form.items));
+  std::ranges::sort(form.items, {}, [](std::string_view item) { return item.data(); });
+  return form;
+}
+
+std::string AdviceOnOtherForm(std::string_view object, const api::Table& table) {
+  const std::string& key = table.partition_key().name();
+  JsonMembers rows(FindMember(object, key).value_or(""));
+  if ((rows.Next() && rows.name() == "0") ||
+      (FindMember(object, "columns") && !ElementsAt(object, "data").empty())) {
+    return "this is a whole data frame, and no item. Save it with orient=\"records\"";
+  }
+  const std::optional<std::string> path = PathToItems(object, table, 0);
+  if (!path || FindMember(object, key)) return "";
+  return absl::StrCat("the object has no \"", key, "\", but objects inside it have. If those are ",
+                      "the items, pipe the file through: jq -c ", model::WordForShell("." + *path));
 }
 
 std::string TypedLookalikeIn(const model::Value& value, std::string_view text) {
@@ -121,10 +198,9 @@ std::string TypedLookalikeIn(const model::Value& value, std::string_view text) {
   }
   if (!value.is(model::Type::kMap)) return "";
   for (const auto& [name, member] : value.map()) {
-    if (value.map().size() == 1 && expression::IsTypeName(name) &&
-        text.find(NameOfMapOnPurpose(name)) == std::string_view::npos &&
+    if (model::HasFormOfTypedValue(value.map()) && !HasMapOnPurpose(text, name) &&
         JsonParser()
-            .ParseValue(JsonWriter().Value(value, Dialect::kExact).text(), Dialect::kTyped)
+            .ParseValue(JsonWriter().Value(value, Dialect::kPlain).text(), Dialect::kTyped)
             .ok()) {
       return std::string(name);
     }

@@ -30,10 +30,20 @@ struct ListForm {
 // Nothing if the object holds no list. `whole`: the object is complete, not only its beginning.
 std::optional<ListForm> RecogniseList(std::string_view object, bool whole, const api::Table& table);
 
+// A model of NoSQL Workbench. Its table is chosen as in a list of several tables.
+struct ModelForm {
+  std::vector<std::string_view> items;  // Parts of the object, in their order.
+  std::string what;
+  std::string problem;
+};
+std::optional<ModelForm> RecogniseModel(std::string_view object, const api::Table& table);
+
+// For an object of no known form: how to get at its items, or "".
+std::string AdviceOnOtherForm(std::string_view object, const api::Table& table);
+
 // Finds a map like {"N":"7"} at any depth, which is a value in DynamoDB's JSON. Returns its
-// member's name, or "". `text` is what the value was read from. There {"\u004e":"7"}, as the exact
-// dialect writes it, is a map on purpose.
+// member's name, or "". `text` is what the value was read from. If it marks a map with that member
+// (partition/model/json_marks.h), such maps are there on purpose.
 std::string TypedLookalikeIn(const model::Value& value, std::string_view text);
-std::string NameOfMapOnPurpose(std::string_view member);  // With its quotes.
 
 }  // namespace fastpath::client::formats

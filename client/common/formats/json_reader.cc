@@ -17,8 +17,7 @@ constexpr size_t kObjectBytes = 32u << 20;
 constexpr size_t kLookBytes = 4u << 20;  // How far to search for the end of a broken item.
 constexpr size_t kQuotedBytes = 40;
 
-constexpr char kDelete[] =
-    "a DeleteRequest: import only puts items, and `fastpath item batch-write` also deletes";
+constexpr char kDelete[] = "a DeleteRequest: import only puts items, so remove it from the file";
 constexpr char kIncremental[] =
     "this is an incremental export, which holds changes: import reads a full export";
 
@@ -38,7 +37,7 @@ JsonReader::JsonReader(Input& input, const api::Table& table, std::optional<Dial
 }
 
 std::string JsonReader::About() const {
-  std::string about = list_form_ ? list_form_->what : "";
+  std::string about = list_form_ ? list_form_->what : about_model_;
   if (typed() && !dialect_) about = absl::StrCat("DynamoDB JSON", about.empty() ? "" : ", ", about);
   if (!list_form_ && item_form_ && !item_form_->wrapper.empty()) {
     absl::StrAppend(&about, about.empty() ? "" : ", ", "each item in \"",
@@ -49,6 +48,11 @@ std::string JsonReader::About() const {
 
 std::optional<Record> JsonReader::Next() {
   while (!ended_) {
+    if (!of_model_.empty()) {
+      Record record = std::move(of_model_.front());
+      of_model_.pop_front();
+      return record;
+    }
     if (!SkipSpace()) return AtEnd();
     std::optional<Record> record = place_ == Place::kTop    ? AtTop()
                                    : place_ == Place::kList ? InList()
@@ -84,12 +88,14 @@ std::optional<Record> JsonReader::AtTop() {
   JsonCut cut = Cut(/*item=*/true);
   if (cut.state == State::kNewLine) cut = LookBeyond(cut);
   // A file of bare items has no lists to look for.
-  const bool items = as_it_stands_ || (item_form_ && !list_form_);
+  const bool items = as_it_stands_ || (item_form_ && !list_form_ && about_model_.empty());
   std::optional<Record> wrong;
   if (!items && cut.state != State::kNewLine && cut.state != State::kOpenText &&
       BeginList(input_.rest().substr(0, cut.end), cut.state == State::kWhole, wrong)) {
     return wrong;
   }
+  if (!items && cut.state == State::kWhole && TakeModel(input_.rest().substr(0, cut.end)))
+    return std::nullopt;
   const char next = cut.state == State::kWhole ? NextOnLine(cut.end) : '\n';
   if (next == '\n' || next == '{' || next == '[') return TakeObject(cut);
   const std::string_view rest = RestOfLine(cut.end);
@@ -221,6 +227,24 @@ bool JsonReader::BeginList(std::string_view object, bool whole, std::optional<Re
   return true;
 }
 
+// If the object is a model, consumes it and returns true. A broken one is left to Parse, since its
+// list of items could seem to end early.
+bool JsonReader::TakeModel(std::string_view object) {
+  const std::optional<ModelForm> form = RecogniseModel(object, table_);
+  if (!form || FindJsonProblem(object, Dialect::kExact)) return false;
+  if (!form->problem.empty()) of_model_.push_back(Wrong(form->problem));
+  about_model_ = form->what;
+  const char* counted = object.data();
+  uint64_t lines = 0;
+  for (const std::string_view item : form->items) {
+    lines += static_cast<uint64_t>(std::count(counted, item.data(), '\n'));
+    counted = item.data();
+    of_model_.emplace_back(Parse(item)).line += lines;
+  }
+  input_.Take(object.size());
+  return true;
+}
+
 // -------------------------------------------------------------------- objects
 
 // Reads the value that begins here, to its end or to the limit. `item`: the file consists of
@@ -303,6 +327,11 @@ Record JsonReader::Parse(std::string_view object) {
   if ((!form || !form->wrapper.empty()) && FindMember(object, "DeleteRequest")) {
     return Wrong(kDelete);
   }
+  if (!form && !FindJsonProblem(object, Dialect::kExact)) {
+    if (FindMember(object, "Keys") && FindMember(object, "Metadata")) return Wrong(kIncremental);
+    if (std::string advice = AdviceOnOtherForm(object, table_); !advice.empty())
+      return Wrong(std::move(advice));
+  }
   std::string_view text = object;
   for (const std::string& name : form ? form->wrapper : std::vector<std::string>()) {
     const auto inner = FindMember(text, name);
@@ -320,23 +349,21 @@ Record JsonReader::Parse(std::string_view object) {
     const size_t at = static_cast<size_t>(text.data() - object.data()) + parser_.problem().at;
     return Wrong(parser_.problem().what, object, at);
   }
-  if (!form && item->Find("Keys") != nullptr && item->Find("Metadata") != nullptr) {
-    return Wrong(kIncremental);
-  }
   return Accept(object, *std::move(item));
 }
 
 // Among plain values, {"N":"7"} may be a map, or a number that was written by mistake like this.
 Record JsonReader::Accept(std::string_view text, model::Item item) const {
-  const bool plain = !as_it_stands_ && !dialect_ && !typed();
+  // An item of no form lacks its key, which the importer reports.
+  const bool plain = item_form_ && !as_it_stands_ && !dialect_ && !typed();
   for (const auto& [name, value] : item) {
     if (!plain || TypedLookalikeIn(value, text).empty()) continue;
-    return Wrong(
-        absl::StrCat(
-            "\"", name,
-            "\" looks like DynamoDB's JSON, but the file's first key does not. Write all values "
-            "in that form and add --typed, or add --format json to store it as a map"),
-        text);
+    const bool bare = !list_form_ && item_form_->wrapper.empty();
+    return Wrong(absl::StrCat("\"", name,
+                              "\" looks like DynamoDB's JSON, but the file's first key does not. "
+                              "Write all values in that form and add --typed. To store a map, ",
+                              bare ? "add --format json" : R"(write {"fastpath:M":{...}})"),
+                 text);
   }
   return Record{input_.line(), text.size(), std::move(item)};
 }

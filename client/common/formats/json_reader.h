@@ -1,8 +1,9 @@
 // Reads items from JSON in any arrangement: one object on each line, objects over several lines,
-// lists of objects, and the answers, requests and exports of DynamoDB (json_form.h). Only the
-// current item of a list is in memory.
+// lists of objects, the answers, requests and exports of DynamoDB, and models of NoSQL Workbench
+// (json_form.h). Only the current item of a list is in memory, but all items of a model.
 #pragma once
 
+#include <deque>
 #include <optional>
 #include <string>
 #include <vector>
@@ -36,6 +37,7 @@ class JsonReader : public Reader {
   std::optional<Record> InMembers();
   std::optional<Record> AtEnd();
   bool BeginList(std::string_view object, bool whole, std::optional<Record>& wrong);
+  bool TakeModel(std::string_view object);
   void EnterList(Place back);
 
   std::optional<Record> TakeLine();
@@ -57,6 +59,8 @@ class JsonReader : public Reader {
   const bool as_it_stands_;
   std::optional<ItemForm> item_form_;
   std::optional<ListForm> list_form_;
+  std::string about_model_;
+  std::deque<Record> of_model_;  // Read, but not returned yet.
   JsonParser parser_;
   Place place_ = Place::kTop;
   Place after_list_ = Place::kTop;

@@ -62,6 +62,10 @@ std::optional<Value> ValueOfAssignment(const Context& context, std::string_view 
       !LooksLikeExpression(path, word)) {
     return Value::String(word);
   }
+  if (bare && context.only_reads && !word.empty() && model::IsUtf8(word)) {
+    PrintHint(absl::StrCat(what, ": ", JsonWriter().String(word).text(), " is a string. ", other));
+    return Value::String(word);
+  }
   PrintError(absl::StrCat(what, ": ", value.status().message()));
   if (bare) {
     const std::string quoted = absl::StrCat(path, sign, JsonWriter().String(word).text());
@@ -97,6 +101,12 @@ std::optional<Condition> ParseTest(const Context& context, std::string_view opti
   if (parts.sign == ">") return left > right;
   if (parts.sign == ">=") return left >= right;
   return parts.sign.starts_with('=') ? left == right : left != right;
+}
+
+bool LosesSpelling(const AssignmentText& parts) {
+  const std::string word(formats::WithoutBlanks(parts.value));
+  const absl::StatusOr<model::Number> number = model::Number::Parse(word);
+  return parts.sign == "=" && number.ok() && number->ToString() != word;
 }
 
 bool AddChange(const Context& context, std::string_view option, const std::string& text,

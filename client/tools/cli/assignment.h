@@ -18,8 +18,10 @@ struct AssignmentText {
 // Cuts the text at its first sign. --if and --filter have =, ==, !=, <>, <, <=, > and >=. The
 // other options have =, += and -=.
 AssignmentText CutAssignment(std::string_view option, const std::string& text);
+// Whether it assigns a number that is printed differently, such as 1.10 or 1e3.
+bool LosesSpelling(const AssignmentText& parts);
 
-// The value is JSON, or else a string, unless it looks like a mistake for something else. On an
+// The value is JSON, or else a string. A change refuses a string that looks like a mistake. On an
 // error, these functions print it and return nothing or false.
 std::optional<Condition> ParseTest(const Context& context, std::string_view option,
                                    const std::string& text);

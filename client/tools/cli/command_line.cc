@@ -21,9 +21,9 @@ namespace {
 
 constexpr char kMainFooter[] =
     R"(Items are JSON: strings, numbers (all digits are kept), true, false, null, lists
-and objects. Sets are written <<1, 2>>, and bytes b64"AP8=". --json prints strict JSON, in which
-they become lists and strings. --typed reads and writes DynamoDB's JSON ({"S":"x"}, {"N":"1"},
-{"B":"base64"}, {"SS":["a"]}).
+and objects. Sets and bytes are printed as {"fastpath:SS":["a"]} and {"fastpath:B":"AP8="}, and
+can also be typed as <<"a">> and b64"AP8=". With --json they become lists and strings.
+--typed reads and writes DynamoDB's JSON ({"S":"x"}, {"N":"1"}, {"B":"base64"}, {"SS":["a"]}).
 
 --profile NAME chooses a cluster. It reads ~/.config/fastpath/NAME, which has lines like
 FASTPATH_ENDPOINTS=db1:7400, FASTPATH_TLS_CA=ca.crt and FASTPATH_KEY_FILE=reader.key.
@@ -117,6 +117,7 @@ int RunCommandLine(int argc, char** argv, const char* version) {
   const auto prepare = [&] {
     UseProfile(app, context);
     context.connection_options = ConnectionOptions(app);
+    context.only_reads = OnlyReadsItems(app);
     CheckMeanings(app, context);
   };
   if (usage::Parse(app, argc, argv, {HelpExamples(), prepare}) == usage::Parsed::kWrong)

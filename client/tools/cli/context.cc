@@ -123,6 +123,10 @@ void PrintNote(std::string_view text) { WriteRaw(stderr, model::Printable(text) 
 
 void PrintWarning(std::string_view text) { PrintNote("warning: " + std::string(text)); }
 
+void PrintHint(std::string_view text) {
+  if (IsTerminal(STDERR_FILENO)) PrintNote("hint: " + std::string(text));
+}
+
 void PrintError(std::string_view text) {
   WriteRaw(stderr, absl::StrCat(Coloured(STDERR_FILENO, kRed, "error:"), " ",
                                 model::Printable(text), "\n"));

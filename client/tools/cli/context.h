@@ -36,8 +36,9 @@ struct Context {
   double timeout_s = 10;
   bool json = false;
   bool typed = false;
-  bool fresh = false;     // The command insists on a fresh read.
-  bool no_fresh = false;  // See Options.
+  bool fresh = false;       // The command insists on a fresh read.
+  bool no_fresh = false;    // See Options.
+  bool only_reads = false;  // The command refuses no input on a suspicion.
   std::string key_file;
   std::string s3_endpoint;
   std::string s3_profile;
@@ -53,7 +54,7 @@ struct Context {
 
   std::string place() const;  // The cluster, for people: its profile or its endpoints.
   Dialect dialect() const { return typed ? Dialect::kTyped : Dialect::kExact; }
-  // The output of --json must be JSON.
+  // --json shows sets as lists, and bytes as strings.
   Dialect output_dialect() const { return json && !typed ? Dialect::kPlain : dialect(); }
   std::chrono::milliseconds timeout() const {
     return std::chrono::milliseconds(static_cast<int64_t>(timeout_s * 1000));
@@ -79,6 +80,7 @@ void PrintLine(std::string_view text, std::string_view good_end = "");
 void PrintNote(std::string_view text);     // One line to stderr.
 void PrintWarning(std::string_view text);  // "warning: ..." to stderr.
 void PrintError(std::string_view text);    // "error: ..." to stderr.
+void PrintHint(std::string_view text);     // "hint: ..." to stderr, if that is a terminal.
 // Returns `exit`. If that is kOk but stdout could not be written, prints an error and returns
 // kUnwritten.
 Exit Written(Exit exit);

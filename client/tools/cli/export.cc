@@ -22,7 +22,6 @@
 #include "client/tools/cli/backup/commands.h"
 #include "client/tools/cli/backup/parts.h"
 #include "client/tools/cli/commands.h"
-#include "client/tools/cli/earlier_export.h"
 #include "client/tools/cli/item_output.h"
 #include "client/tools/cli/progress.h"
 #include "client/tools/cli/storage.h"
@@ -37,6 +36,7 @@ struct ExportArguments {
   std::string file = "-";
   std::string format;  // Empty until the file's name has chosen it.
   bool quiet = false;
+  bool overwrite = false;
   BackupArguments archive;         // Its `path`, `at` and `cluster`.
   std::optional<ChosenPast> past;  // Nothing: the present is exported.
 };
@@ -139,12 +139,6 @@ class Exporter {
 
   Exit WriteItem(const Item& item) {
     std::string line = csv_ ? "" : JsonWriter().Item(item, context_.dialect()).Take();
-    if (!csv_ && context_.output_dialect() != context_.dialect() &&
-        !formats::JsonParser().ParseItem(line, Dialect::kPlain).ok()) {
-      progress_.Clear();
-      PrintError("an item has bytes or a set, which --json cannot give back: use --typed");
-      return kRefused;
-    }
     return CountItem(csv_ ? csv_->Add(item) : WriteLine(line));
   }
 
@@ -176,8 +170,24 @@ class Exporter {
   uint64_t bytes_ = 0;
 };
 
+// Any file with content may be the only copy of something. A pipe or a device has none.
+Exit CheckNothingIsLost(const ExportArguments& arguments, const backup::Location& file) {
+  if (arguments.overwrite) return kOk;
+  const absl::StatusOr<backup::FolderEntry> there = file.store()->Stat(file.name());
+  if (absl::IsNotFound(there.status())) return kOk;
+  if (!there.ok()) {
+    const Exit exit = BackupFailed(there.status());
+    if (exit == kRefused) PrintNote("with --overwrite, export need not look for an older file");
+    return exit;
+  }
+  if (there->kind != backup::FolderEntry::kFile || there->bytes == 0) return kOk;
+  PrintError(absl::StrCat("nothing was done: ", arguments.file,
+                          " exists. Name another file, or add --overwrite"));
+  return kRefused;
+}
+
 // The object appears only once it is whole.
-Exit ExportToObject(Context& context, const ExportArguments& arguments, const std::string& mark) {
+Exit ExportToObject(Context& context, const ExportArguments& arguments) {
   const absl::StatusOr<backup::Location> object = Locate(context, arguments.file);
   if (!object.ok()) return BackupFailed(object.status());
   if (arguments.file.ends_with('/') ||
@@ -185,6 +195,7 @@ Exit ExportToObject(Context& context, const ExportArguments& arguments, const st
     PrintError("--format json writes one object: name it, as in s3://BUCKET/items.json");
     return kUsage;
   }
+  if (const Exit exit = CheckNothingIsLost(arguments, *object); exit != kOk) return exit;
   const std::unique_ptr<backup::WriteBatch> batch =
       object->store()->NewBatch(object->parent().name());
   const auto sink = batch->Create(object->name());
@@ -199,9 +210,7 @@ Exit ExportToObject(Context& context, const ExportArguments& arguments, const st
     const absl::Status closed = (*sink)->Close();
     return closed.ok() ? batch->Sync() : closed;
   };
-  const Exit exit = Exporter(context, arguments, {write, finish}).Run();
-  if (exit == kOk) MarkExportBeside(context, arguments.file, mark);
-  return exit;
+  return Exporter(context, arguments, {write, finish}).Run();
 }
 
 Exit ChooseExportedPast(const Context& context, ExportArguments& arguments) {
@@ -253,15 +262,13 @@ Exit Export(Context& context, const ExportArguments& arguments) {
     PrintError("--format csv cannot be combined with --at");
     return kUsage;
   }
-  std::string mark;
-  if (const Exit may =
-          CheckExportMayReplace(context, arguments.file, arguments.table, arguments.past, mark);
-      may != kOk)
-    return may;
-  if (backup::IsS3Name(arguments.file)) return ExportToObject(context, arguments, mark);
+  if (backup::IsS3Name(arguments.file)) return ExportToObject(context, arguments);
   if (const absl::Status known = backup::CheckScheme(arguments.file); !known.ok())
     return BackupFailed(known);
   if (arguments.file == "-") return Exporter(context, arguments, OutputTo(stdout)).Run();
+  const absl::StatusOr<backup::Location> location = Locate(context, arguments.file);
+  if (!location.ok()) return BackupFailed(location.status());
+  if (const Exit exit = CheckNothingIsLost(arguments, *location); exit != kOk) return exit;
   if (!arguments.past)
     context.client();  // It may end the process, which must leave no file behind.
   // A file gets its name once it is whole: one that fails must not cost the last export.
@@ -278,7 +285,6 @@ Exit Export(Context& context, const ExportArguments& arguments) {
     return kRefused;
   }
   Exit exit = Exporter(context, arguments, OutputTo(file)).Run();
-  const bool unmarked = named && exit == kOk && !MarkExport(fileno(file), mark);
   bool written = !named || exit != kOk || fsync(fileno(file)) == 0;
   written = std::fclose(file) == 0 && written;
   if (named && written && exit == kOk) written = std::rename(path.c_str(), target.c_str()) == 0;
@@ -287,7 +293,6 @@ Exit Export(Context& context, const ExportArguments& arguments) {
     exit = kRefused;
   }
   if (named && exit != kOk) std::remove(path.c_str());
-  if (unmarked && exit == kOk) MarkExportBeside(context, arguments.file, mark);
   return exit;
 }
 
@@ -299,10 +304,8 @@ void AddExport(CLI::App& app, Context& context, Exit& exit) {
       "export", "Write a table's items as JSON lines, CSV, or DynamoDB's export");
   command->add_option("table", arguments->table, "The table")->required();
   command
-      ->add_option(
-          "file", arguments->file,
-          "A new file or an earlier export of this table, or a folder; also s3://BUCKET/KEY; - for "
-          "standard output")
+      ->add_option("file", arguments->file,
+                   "A new file, or a folder; also s3://BUCKET/KEY; - for standard output")
       ->capture_default_str();
   command
       ->add_option(
@@ -311,6 +314,8 @@ void AddExport(CLI::App& app, Context& context, Exit& exit) {
           "(default: csv for FILE.csv, otherwise json)")
       ->transform(CLI::IsMember({"json", "csv", "dynamodb"}, CLI::ignore_case));
   command->add_flag("--quiet", arguments->quiet, "No progress, no summary");
+  command->add_flag("--overwrite", arguments->overwrite,
+                    "Replace an existing file, whatever it holds, once the export is whole");
   AddTimeOptions(*command, arguments->archive);
   CLI::Option* archive =
       command
@@ -319,8 +324,8 @@ void AddExport(CLI::App& app, Context& context, Exit& exit) {
           ->needs("--at");
   command->get_option("--at")->needs(archive);
   command->footer(
-      "`import` reads each format back exactly. For other programs' JSON parsers, add --typed:\n"
-      "without it, sets are written <<1, 2>>, and bytes b64\"AP8=\".\n"
+      "`import` reads each format back exactly. Sets and bytes are written as marks, such as\n"
+      "{\"fastpath:SS\":[\"a\"]}. With --typed, items are DynamoDB's JSON.\n"
       "In CSV, a heading gets a type where the cells leave doubt, as in zip:S. A string that a\n"
       "spreadsheet would run as a formula gets an apostrophe in front, which `import` removes.");
   command->callback([&, arguments] {

@@ -131,6 +131,15 @@ void AddPlaceholderOptions(CLI::App* command, ExpressionArguments& arguments) {
 
 }  // namespace
 
+std::vector<Path> RespelledPaths(const ExpressionArguments& arguments) {
+  std::vector<Path> paths;
+  for (const std::string& text : arguments.sets) {
+    const AssignmentText parts = CutAssignment("--set", text);
+    if (LosesSpelling(parts)) paths.emplace_back(parts.path);
+  }
+  return paths;
+}
+
 void AddConditionOptions(CLI::App* command, ExpressionArguments& arguments) {
   auto* exists = command->add_flag("--if-exists", arguments.if_exists, "Only if the item exists");
   command->add_flag("--if-not-exists", arguments.if_not_exists, "Only if the item does not exist")
@@ -145,9 +154,9 @@ void AddConditionOptions(CLI::App* command, ExpressionArguments& arguments) {
 void AddUpdateOptions(CLI::App* command, ExpressionArguments& arguments) {
   AddList(command, "--set", arguments.sets,
           "PATH=VALUE: JSON, or a plain word; += and -= count; these options are repeatable");
-  AddList(command, "--add", arguments.adds, "PATH=NUMBER adds; with --typed also to sets");
+  AddList(command, "--add", arguments.adds, "PATH=NUMBER adds; PATH=SET adds members");
   AddList(command, "--remove", arguments.removes, "PATH");
-  AddList(command, "--delete", arguments.deletes, "PATH=SET (--typed): removes members from a set");
+  AddList(command, "--delete", arguments.deletes, "PATH=SET: removes members from a set");
   auto* text = command->add_option(
       "--update", arguments.update,
       "The whole update as an expression: \"SET stock = stock - :q REMOVE draft\"");

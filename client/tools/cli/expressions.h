@@ -28,6 +28,9 @@ void AddUpdateOptions(CLI::App* command, ExpressionArguments& arguments);
 void AddProjectionOptions(CLI::App* command, ExpressionArguments& arguments);
 void AddFilterOptions(CLI::App* command, ExpressionArguments& arguments);  // And projection.
 
+// The paths to which --set gives a number that loses its spelling. They must not hold a string.
+std::vector<Path> RespelledPaths(const ExpressionArguments& arguments);
+
 // The parsed options. Parts without options stay empty.
 struct Expressions {
   Condition condition;  // All given conditions, joined by AND.

@@ -72,7 +72,7 @@ bool SetExpiry(Context& context, const ItemArguments& arguments, Item& item, Exi
 std::optional<Expressions> ParseForOneItem(Context& context, const ItemArguments& arguments,
                                            Exit& exit) {
   exit = kUsage;
-  std::optional<Conjuncts> where = ParseWhereOption(arguments.where);
+  std::optional<Conjuncts> where = ParseWhereOption(context, arguments.where);
   if (!where) return std::nullopt;
   std::optional<Expressions> parsed = ParseExpressions(context, arguments.table, arguments, exit);
   if (parsed) parsed->condition = std::move(parsed->condition) && ConditionOf(*std::move(where));
@@ -97,7 +97,8 @@ Exit ChangeWithoutKey(Context& context, const ItemArguments& arguments, bool upd
       ParseExpressions(context, arguments.table, arguments, exit);
   if (!parsed) return exit;
   return ChangeMatches(context, arguments.table, arguments.where,
-                       updates ? std::optional(parsed->update) : std::nullopt, arguments.bulk);
+                       updates ? std::optional(parsed->update) : std::nullopt,
+                       RespelledPaths(arguments), arguments.bulk);
 }
 
 PutOptions OptionsOf(const Condition& condition, const ItemArguments& arguments) {
@@ -179,6 +180,15 @@ Exit Delete(Context& context, const ItemArguments& arguments) {
       context, context.client().Delete(*key, OptionsOf(parsed->condition, arguments)).Wait(), old);
 }
 
+// A key that may only write cannot look.
+bool CheckRespelled(Context& context, const Key& key, const std::vector<Path>& respelled) {
+  if (respelled.empty()) return true;
+  const Result<GetAnswer> got = context.client().Get(key, GetOptions().NoFresh()).Wait();
+  const std::string why = got.ok() && got->item ? WhyStringStays(respelled, *got->item) : "";
+  if (!why.empty()) PrintError(why);
+  return why.empty();
+}
+
 Exit Change(Context& context, const ItemArguments& arguments) {
   if (LacksKey(arguments)) return ChangeWithoutKey(context, arguments, /*updates=*/true);
   Exit exit = kOk;
@@ -187,6 +197,7 @@ Exit Change(Context& context, const ItemArguments& arguments) {
   std::optional<Key> key = ReadKey(context, arguments.table, arguments.key, exit);
   if (!key) return exit;
   if (!CheckWhereOfKey(context, *key, arguments.where, parsed->checked)) return kRefused;
+  if (!CheckRespelled(context, *key, RespelledPaths(arguments))) return kRefused;
   UpdateOptions options(parsed->condition);
   options.ReturnItemOnFailure(parsed->condition.present()).ReturnCapacity(arguments.capacity);
   const std::map<std::string, api::ReturnValues> names = {{"none", api::NONE},

@@ -32,42 +32,47 @@ absl::Status NotOfKeysType(const api::KeyAttribute& key, const std::string& text
       absl::StrCat("the key \"", key.name(), "\" is ", type, ", but ", text, " is not"));
 }
 
-absl::StatusOr<Value> BareString(const api::KeyAttribute& key, const std::string& text) {
+absl::StatusOr<Value> BareString(const Context& context, const api::KeyAttribute& key,
+                                 const std::string& text) {
   std::string advice;
   if (text.starts_with(key.name() + "=")) advice = "Leave out \"" + key.name() + "=\"";
   if (formats::WithoutBlanks(text) != text) advice = "Leave out the blanks around it";
   if (text == "*") advice = "Keys have no wildcards; `item scan` and --where find many items";
   if (advice.empty()) return Value::String(text);
   const std::string json = JsonWriter().String(text).Take();
-  return absl::InvalidArgumentError(
-      absl::StrCat("the key ", key.name(), " would be the whole string ", json, ". ", advice,
-                   ". If you mean that string, write ", WordForShell(json)));
+  const std::string doubt =
+      absl::StrCat("the key ", key.name(), " is the whole string ", json, ". ", advice,
+                   ". If you mean that string, write ", WordForShell(json));
+  if (!context.only_reads) return absl::InvalidArgumentError(doubt);
+  PrintHint(doubt);
+  return Value::String(text);
 }
 
-absl::StatusOr<Value> BareValue(const api::KeyAttribute& key, const std::string& text) {
+absl::StatusOr<Value> BareValue(const Context& context, const api::KeyAttribute& key,
+                                const std::string& text) {
   if (text.empty()) return absl::InvalidArgumentError("it is empty");
   if (key.type() == api::S) {
     if (!model::IsUtf8(text)) return absl::InvalidArgumentError("it is not UTF-8");
-    return BareString(key, text);
+    return BareString(context, key, text);
   }
   const absl::StatusOr<model::Number> number = model::Number::Parse(formats::WithoutBlanks(text));
   if (key.type() == api::N && number.ok()) return Value::Num(*number);
   return NotOfKeysType(key, absl::StrCat("\"", text, "\""));
 }
 
-absl::StatusOr<Value> ValueOfKey(const model::KeyAttributeList& attributes, const std::string& text,
-                                 Dialect dialect) {
+absl::StatusOr<Value> ValueOfKey(const Context& context, const model::KeyAttributeList& attributes,
+                                 const std::string& text) {
   if (attributes.size() > 1 && !IsQuotedOrBracketed(text)) {
     return absl::InvalidArgumentError(
         absl::StrCat("the key has ", attributes.size(), " attributes, so it needs a JSON list"));
   }
-  absl::StatusOr<Value> json = formats::JsonParser().ParseValue(text, dialect);
+  absl::StatusOr<Value> json = formats::JsonParser().ParseValue(text, context.dialect());
   if (attributes.size() != 1 || (json.ok() && json->is(ValueTypeOf(*attributes[0])))) return json;
-  if (!IsQuotedOrBracketed(text)) return BareValue(*attributes[0], text);
+  if (!IsQuotedOrBracketed(text)) return BareValue(context, *attributes[0], text);
   // A list of one value may stand for that value, so the cluster judges it.
   if (!json.ok() || json->is(model::Type::kList)) return json;
   absl::Status wrong = NotOfKeysType(*attributes[0], text);
-  if (dialect == Dialect::kTyped || !json->is(model::Type::kMap) || attributes[0]->type() == api::B)
+  if (context.typed || !json->is(model::Type::kMap) || attributes[0]->type() == api::B)
     return wrong;
   return absl::InvalidArgumentError(
       absl::StrCat(wrong.message(), ". For DynamoDB's JSON, add --typed"));
@@ -125,9 +130,10 @@ bool IsQuotedOrBracketed(const std::string& text) {
                              [start](std::string_view mark) { return start.starts_with(mark); });
 }
 
-std::optional<Value> ParseKeyValue(const std::string& what, const std::string& text,
-                                   const model::KeyAttributeList& attributes, Dialect dialect) {
-  absl::StatusOr<Value> value = ValueOfKey(attributes, text, dialect);
+std::optional<Value> ParseKeyValue(const Context& context, const std::string& what,
+                                   const std::string& text,
+                                   const model::KeyAttributeList& attributes) {
+  absl::StatusOr<Value> value = ValueOfKey(context, attributes, text);
   if (value.ok()) return *std::move(value);
   PrintError(absl::StrCat(what, ": ", value.status().message()));
   return std::nullopt;
@@ -139,8 +145,8 @@ std::optional<Key> ParseJsonKey(Context& context, const std::string& table, cons
   exit = kRefused;
   bool object = text.find_first_not_of(" \t\r\n") != std::string::npos &&
                 text[text.find_first_not_of(" \t\r\n")] == '{';
-  absl::StatusOr<Value> value = Value();
-  if (object) {
+  absl::StatusOr<Value> value = parser.ParseValue(text, Dialect::kExact);
+  if (object && !(value.ok() && value->is(model::Type::kBinary))) {
     absl::StatusOr<Item> item = parser.ParseItem(text, context.dialect());
     if (item.ok()) {
       if (!Passes(CheckNotTyped(context, "the key", *item, text))) return std::nullopt;
@@ -148,8 +154,6 @@ std::optional<Key> ParseJsonKey(Context& context, const std::string& table, cons
     } else {
       value = item.status();
     }
-  } else {
-    value = parser.ParseValue(text, Dialect::kExact);
   }
   if (!value.ok()) {
     PrintError(absl::StrCat("--key: ", value.status().message()));
@@ -178,7 +182,7 @@ std::optional<Key> ParseKey(Context& context, const std::string& table, const st
   }
   exit = kRefused;
   const std::optional<Value> value =
-      ParseKeyValue("--key", text, {&schema->partition_key()}, Dialect::kPlain);
+      ParseKeyValue(context, "--key", text, {&schema->partition_key()});
   if (!value) return std::nullopt;
   if (sort_key == SortKeyIs::kNeeded && !schema->sort_key().name().empty()) {
     PrintSortKeyIsMissing(*schema, *value, context.typed);

@@ -18,8 +18,9 @@ enum class SortKeyIs { kNeeded, kOptional };
 
 // A value for these attributes of a key. With several it is a list, and with none it is any JSON.
 // Errors begin with `what`.
-std::optional<Value> ParseKeyValue(const std::string& what, const std::string& text,
-                                   const model::KeyAttributeList& attributes, Dialect dialect);
+std::optional<Value> ParseKeyValue(const Context& context, const std::string& what,
+                                   const std::string& text,
+                                   const model::KeyAttributeList& attributes);
 
 // {"id":"a","n":1}; or in plain JSON "a" or ["a",1] for partition and sort key.
 std::optional<Key> ParseJsonKey(Context& context, const std::string& table, const std::string& text,

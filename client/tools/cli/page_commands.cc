@@ -60,7 +60,7 @@ std::optional<std::vector<Value>> BuildPrefix(const Context& context, const mode
                                               const std::string& text) {
   if (text.empty()) return std::vector<Value>();
   const std::optional<Value> prefix =
-      ParseKeyValue("--sort-prefix", text, SortAttribute(keys, 0), context.dialect());
+      ParseKeyValue(context, "--sort-prefix", text, SortAttribute(keys, 0));
   if (!prefix) return std::nullopt;
   return prefix->is(model::Type::kList) ? prefix->list() : std::vector<Value>{*prefix};
 }
@@ -69,7 +69,7 @@ std::optional<std::vector<Value>> BuildPrefix(const Context& context, const mode
 std::optional<SortCondition> BuildSort(const Context& context, const PageArguments& arguments,
                                        const model::KeyAttributeList& attribute) {
   const auto parse = [&](const char* option, const std::string& text) {
-    return ParseKeyValue(option, text, attribute, context.dialect());
+    return ParseKeyValue(context, option, text, attribute);
   };
   if (!arguments.between.empty()) {
     std::optional<Value> low = parse("--sort-between", arguments.between[0]);
@@ -172,6 +172,8 @@ class Printer {
     if (columns_) columns_->FlushIfOld();
     return status;
   }
+
+  uint64_t count() const { return count_; }
 
   // `cut`: items may remain, and were not asked for.
   absl::Status Finish(bool cut) {
@@ -312,7 +314,7 @@ class Reader {
   void Add(Pages pages) { all_.push_back(std::move(pages)); }
 
   // `in_turn`: each read begins when the one before it has ended.
-  Exit Run(bool in_turn) {
+  Exit Run(bool in_turn, WhereCheck& check) {
     for (size_t i = 0; i < all_.size() && (i == 0 || !in_turn); ++i) Ask(i);
     while (pages_.under_way() > 0) {
       auto [i, page] = pages_.Take();
@@ -325,6 +327,7 @@ class Reader {
       if (!all_[i].done() && failure_ == kOk && !Full()) Ask(i);
     }
     if (failure_ == kOk) Check(printer_.Finish(cut_));
+    if (failure_ == kOk && printer_.count() == 0) check.Hint(context_, arguments_.table);
     return failure_;
   }
 
@@ -354,7 +357,7 @@ std::optional<KeyCondition> KeysOf(const Context& context, const PageArguments& 
                                    const model::KeySchema& keys, size_t prefix_size) {
   if (arguments.partition.empty()) return KeyCondition();
   std::optional<Value> partition =
-      ParseKeyValue("partition", arguments.partition, keys.partition, context.dialect());
+      ParseKeyValue(context, "partition", arguments.partition, keys.partition);
   if (!partition) return std::nullopt;
   std::optional<SortCondition> sort =
       BuildSort(context, arguments, SortAttribute(keys, prefix_size));
@@ -418,7 +421,7 @@ Exit Query(Context& context, const PageArguments& arguments) {
                    : "the --sort options need the partition key's value. Or put all into --where");
     return kUsage;
   }
-  std::optional<Conjuncts> where = ParseWhereOption(arguments.where);
+  std::optional<Conjuncts> where = ParseWhereOption(context, arguments.where);
   if (!where) return kUsage;
   Exit exit = kRefused;
   std::optional<api::Table> table = TableToRead(context, arguments, exit);
@@ -444,16 +447,6 @@ Exit Query(Context& context, const PageArguments& arguments) {
     options.SortPrefix(std::vector<Literal>(prefix->begin(), prefix->end()));
   }
   if (!FillOptions(context, arguments, *table, std::move(expressions), options, exit)) return exit;
-  const auto reads = [&](const Condition& filter, uint32_t limit) {
-    std::vector<Pages> all;
-    for (const KeyCondition& query : *queries) {
-      QueryOptions probe = ProbeOptions(options, index, filter, limit);
-      probe.sort = query.sort;
-      all.emplace_back(context.client(), arguments.table, query.partition, std::move(probe));
-    }
-    return all;
-  };
-  if (exit = check.Examine(context, *table, schema, reads); exit != kOk) return exit;
   options.Reverse(arguments.reverse);
   Printer printer(context, arguments, *table, std::move(of_keys), options);
   Reader reader(context, arguments, printer);
@@ -461,11 +454,11 @@ Exit Query(Context& context, const PageArguments& arguments) {
     options.sort = query.sort;
     reader.Add(Pages(context.client(), arguments.table, query.partition, options));
   }
-  return reader.Run(/*in_turn=*/true);
+  return reader.Run(/*in_turn=*/true, check);
 }
 
 Exit Scan(Context& context, const PageArguments& arguments) {
-  std::optional<Conjuncts> where = ParseWhereOption(arguments.where);
+  std::optional<Conjuncts> where = ParseWhereOption(context, arguments.where);
   if (!where) return kUsage;
   Exit exit = kRefused;
   std::optional<api::Table> table = TableToRead(context, arguments, exit);
@@ -477,20 +470,13 @@ Exit Scan(Context& context, const PageArguments& arguments) {
   expressions.condition = std::move(expressions.condition) && ConditionOf(*std::move(where));
   ScanOptions options;
   if (!FillOptions(context, arguments, *table, std::move(expressions), options, exit)) return exit;
-  const api::Index* index = model::FindIndex(*table, arguments.index);
-  const auto reads = [&](const Condition& filter, uint32_t limit) {
-    return std::vector{
-        Pages(context.client(), arguments.table, ProbeOptions(options, index, filter, limit))};
-  };
-  if (exit = check.Examine(context, *table, model::KeySchemaOf(*table, index), reads); exit != kOk)
-    return exit;
   Printer printer(context, arguments, *table, {}, options);
   Reader reader(context, arguments, printer);
   for (uint32_t segment = 0; segment < arguments.segments; ++segment) {
     options.Segment(segment, arguments.segments);
     reader.Add(Pages(context.client(), arguments.table, options));
   }
-  return reader.Run(/*in_turn=*/false);
+  return reader.Run(/*in_turn=*/false, check);
 }
 
 void AddShared(CLI::App* command, Context& context, PageArguments& arguments) {
@@ -561,7 +547,8 @@ void AddSort(CLI::App* command, PageArguments& arguments, CLI::Option* partition
 constexpr char kOutput[] =
     "--where has = <> < <= > >= BETWEEN IN AND OR NOT, IS [NOT] MISSING, begins_with(a, 'x'),\n"
     "contains(a, 'x') and size(a). Strings have single quotes, and odd names double quotes.\n"
-    "A name that no examined item has is refused, unless IS [NOT] MISSING tests it.\n"
+    "If nothing matches, the exit code is 0, and a terminal gets a hint about wrong names or "
+    "types.\n"
     "With --json, each page is an object with items, count, scanned_count, and last_key if there\n"
     "is more. CSV is as from `export`.";
 

@@ -9,19 +9,15 @@
 namespace fastpath::client::cli {
 namespace {
 
-// The longest line of an export: an item of 400 KiB in which every byte needs an escape.
-constexpr size_t kFileStartLimitBytes = 4u << 20;
+constexpr size_t kFileStartLimitBytes = 64u << 10;  // Far more than a key's file has.
 
-}  // namespace
-
+// Empty if the file has nothing to lose.
 absl::StatusOr<std::string> StartOfFile(const Context& context, const std::string& path) {
   std::error_code none;
-  const bool remote = backup::IsS3Name(path);
-  if (!remote && !std::filesystem::is_regular_file(path, none)) return "";
+  if (!std::filesystem::is_regular_file(path, none)) return "";
   const absl::StatusOr<backup::Location> file = Locate(context, path);
   const auto source = file.ok() ? file->store()->Open(file->name()) : file.status();
-  // A key that may only write cannot tell whether the object exists. The write reports the rest.
-  if (!source.ok()) return remote ? absl::StatusOr<std::string>("") : source.status();
+  if (!source.ok()) return source.status();
   std::string start(kFileStartLimitBytes, '\0');
   size_t size = 0;
   while (size < start.size()) {
@@ -33,6 +29,8 @@ absl::StatusOr<std::string> StartOfFile(const Context& context, const std::strin
   start.resize(size);
   return start;
 }
+
+}  // namespace
 
 bool MayReplace(const Context& context, const std::string& path, WhyFileStays why_it_stays) {
   const absl::StatusOr<std::string> start = StartOfFile(context, path);

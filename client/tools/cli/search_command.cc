@@ -56,9 +56,9 @@ std::optional<std::vector<float>> ReadSearchVector(const std::string& argument) 
 }
 
 // Sets the partition and the filter. It prints any error.
-bool SetSearchWhere(const SearchArguments& arguments, const api::Index& index,
-                    SearchOptions& options) {
-  std::optional<Conjuncts> where = ParseWhereOption(arguments.where);
+bool SetSearchWhere(const Context& context, const SearchArguments& arguments,
+                    const api::Index& index, SearchOptions& options) {
+  std::optional<Conjuncts> where = ParseWhereOption(context, arguments.where);
   if (!where) return false;
   if (index.has_partition_key() && where->empty()) {
     PrintError(absl::StrCat("index ", index.name(), " is searched by ",
@@ -135,7 +135,7 @@ Exit RunSearch(Context& context, const SearchArguments& arguments) {
   Expressions expressions;
   SearchOptions options;
   if (!ParseRead(context, *table, nullptr, "", /*query=*/false, arguments, expressions) ||
-      !SetSearchWhere(arguments, *index, options)) {
+      !SetSearchWhere(context, arguments, *index, options)) {
     return kUsage;
   }
   const bool columns =

@@ -171,29 +171,34 @@ const std::map<std::string, Doubt>& Doubts() {
   return doubts;
 }
 
-void CheckOneValueEach(const CLI::Option& option) {
+void Suspect(const Context& context, const std::string& doubt) {
+  if (!context.only_reads) throw CLI::ValidationError(doubt);
+  PrintHint(doubt);
+}
+
+void CheckOneValueEach(const Context& context, const CLI::Option& option) {
   std::map<std::string, std::string> values;
   for (const std::string& text : option.results()) {
     const auto [path, sign, value] = CutAssignment(option.get_name(), text);
     if (!sign.starts_with('=') || values.emplace(path, value).first->second == value) continue;
-    throw CLI::ValidationError(absl::StrCat("every ", option.get_name(), " must hold, but ", path,
-                                            " has one value. For either, write --where ",
-                                            WordForShell(path + " IN (1, 2)")));
+    Suspect(context, absl::StrCat("every ", option.get_name(), " must hold, but ", path,
+                                  " has one value. For either, write --where ",
+                                  WordForShell(path + " IN (1, 2)")));
   }
 }
 
-void CheckOption(const std::string& family, const CLI::Option& option) {
+void CheckOption(const Context& context, const std::string& family, const CLI::Option& option) {
   const std::string name = option.get_name();
   const auto found = Doubts().find(absl::StrCat(family, " ", name));
   if (found == Doubts().end()) return;
-  if (name == "--if" || name == "--filter") CheckOneValueEach(option);
+  if (name == "--if" || name == "--filter") CheckOneValueEach(context, option);
   for (const std::string& value : option.results()) {
     const std::string doubt = found->second(name, value);
     if (doubt.empty()) continue;
     const bool has_way = family == "item" && doubt.starts_with("names the attribute");
-    throw CLI::ValidationError(
-        absl::StrCat(option.nonpositional() ? name + " " : "", WordForShell(value), " ", doubt,
-                     has_way ? ". An expression with --names reaches any name" : ""));
+    Suspect(context,
+            absl::StrCat(option.nonpositional() ? name + " " : "", WordForShell(value), " ", doubt,
+                         has_way ? ". An expression with --names reaches any name" : ""));
   }
 }
 
@@ -246,11 +251,20 @@ std::vector<Item> FirstItemsOf(Context& context, const std::string& table) {
 
 }  // namespace
 
+bool OnlyReadsItems(const CLI::App& app) {
+  if (app.get_subcommands().empty()) return false;
+  const CLI::App& family = *app.get_subcommands().front();
+  if (family.get_subcommands().empty()) return false;
+  return IsOneOf(absl::StrCat(family.get_name(), " ", family.get_subcommands().front()->get_name()),
+                 {"item get", "item batch-get", "item query", "item scan", "item search",
+                  "transact get", "cluster leader"});
+}
+
 void CheckMeanings(const CLI::App& app, const Context& context) {
   if (app.get_subcommands().empty()) return;
   const CLI::App& family = *app.get_subcommands().front();
   for (const CLI::Option* option : usage::GivenOptions(app))
-    CheckOption(family.get_name(), *option);
+    CheckOption(context, family.get_name(), *option);
   CheckEncrypts(app, family, context);
 }
 
@@ -260,8 +274,8 @@ absl::Status CheckNotTyped(const Context& context, std::string_view what, const 
   if (member.empty()) return absl::OkStatus();
   return absl::InvalidArgumentError(
       absl::StrCat(std::string(what), " would have a map with the member \"", member,
-                   "\". For DynamoDB's JSON, add --typed. For such a map, write {",
-                   formats::NameOfMapOnPurpose(member), ":...}"));
+                   "\". For DynamoDB's JSON, add --typed. For such a map, write ",
+                   R"({"fastpath:M":{")", member, "\":...}}"));
 }
 
 absl::Status CheckNotTyped(const Context& context, std::string_view what, const Item& item,
@@ -296,6 +310,17 @@ Exit CheckExpiry(Context& context, const std::string& table, const Update& updat
       constants.Set(set.path().steps(0).name(), *value);
   }
   return constants.empty() ? kOk : CheckExpiry(context, table, constants);
+}
+
+std::string WhyStringStays(const std::vector<Path>& respelled, const Item& item) {
+  for (const Path& path : respelled) {
+    const Value* old = expression::FindPath(path.proto(), item);
+    if (old == nullptr || !old->is(model::Type::kString)) continue;
+    return absl::StrCat(DottedPath(path.proto()),
+                        " is a string, but --set gives it a number that loses its spelling. For a "
+                        "string, write '\"1.10\"'. For the number, write 1.1");
+  }
+  return "";
 }
 
 std::string OtherTypeOf(Context& context, const std::string& table, const api::Path& path,

@@ -1,5 +1,6 @@
-// Refuses input that is valid, but most likely means something else than its writer thinks.
-// For the main thread.
+// Finds input that is valid, but most likely means something else than its writer thinks. A command
+// that changes something refuses it. A command that only reads takes it as it stands, with a hint
+// on a terminal. For the main thread.
 #pragma once
 
 #include <CLI/CLI.hpp>
@@ -12,6 +13,8 @@
 #include "client/tools/cli/where.h"
 
 namespace fastpath::client::cli {
+
+bool OnlyReadsItems(const CLI::App& app);  // By the parsed command line.
 
 // Looks at the names, paths and tags in all options of the parsed command line, and at options for
 // encryption that the command would ignore. Throws a CLI::ValidationError.
@@ -29,6 +32,10 @@ bool Passes(const absl::Status& check);  // Otherwise it prints the error.
 // expire, and warns of one that has passed.
 Exit CheckExpiry(Context& context, const std::string& table, const Item& item);
 Exit CheckExpiry(Context& context, const std::string& table, const Update& update);
+
+// Says why the item keeps its string at one of the paths, or returns "". --set has given them
+// numbers that lose their spelling, as in version=1.10.
+std::string WhyStringStays(const std::vector<Path>& respelled, const Item& item);
 
 // Reads a few items. Returns the attribute with its type, if it is not `wanted` in any that has it.
 // Otherwise "".

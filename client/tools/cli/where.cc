@@ -27,7 +27,7 @@ bool HasStringInPlaceOfName(const api::Condition* test) {
          });
 }
 
-absl::StatusOr<Conjuncts> ConjunctsOf(const std::string& text) {
+absl::StatusOr<Conjuncts> ConjunctsOf(const Context& context, const std::string& text) {
   if (!model::IsUtf8(text)) return absl::InvalidArgumentError("it is not UTF-8");
   partiql::Terms in(text, {});
   Conjuncts where = partiql::ParseWhere(in);
@@ -42,8 +42,10 @@ absl::StatusOr<Conjuncts> ConjunctsOf(const std::string& text) {
   const absl::Status valid = expression::ValidateCondition(expression::Sendable(all));
   if (!valid.ok()) return valid;
   if (std::ranges::any_of(TestsOf(all), HasStringInPlaceOfName)) {
-    return absl::InvalidArgumentError(
-        "a test names no attribute. Single quotes make a string; a name has double quotes or none");
+    constexpr char kDoubt[] =
+        "a test names no attribute. Single quotes make a string; a name has double quotes or none";
+    if (!context.only_reads) return absl::InvalidArgumentError(kDoubt);
+    PrintHint(kDoubt);
   }
   return where;
 }
@@ -57,9 +59,9 @@ CLI::Option* AddWhereOption(CLI::App& command, std::string& text, const char* he
   return command.add_option("--where", text, help)->check(has_text);
 }
 
-std::optional<Conjuncts> ParseWhereOption(const std::string& text) {
+std::optional<Conjuncts> ParseWhereOption(const Context& context, const std::string& text) {
   if (text.empty()) return Conjuncts();
-  absl::StatusOr<Conjuncts> where = ConjunctsOf(text);
+  absl::StatusOr<Conjuncts> where = ConjunctsOf(context, text);
   if (!where.ok()) {
     PrintError(absl::StrCat("--where: ", where.status().message()));
     return std::nullopt;

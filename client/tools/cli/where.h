@@ -20,7 +20,7 @@ using partiql::Conjuncts;
 CLI::Option* AddWhereOption(CLI::App& command, std::string& text, const char* help);
 
 // No conjuncts for an empty text.
-std::optional<Conjuncts> ParseWhereOption(const std::string& text);
+std::optional<Conjuncts> ParseWhereOption(const Context& context, const std::string& text);
 
 Condition ConditionOf(Conjuncts where);  // Absent without conjuncts.
 // The tests below the ANDs, ORs and NOTs. They point into the condition.

@@ -1,5 +1,7 @@
 #include "client/tools/cli/where_check.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 
 #include "absl/strings/ascii.h"
@@ -320,6 +322,20 @@ Exit WhereCheck::Verdict() const {
   const std::string mistake = examined_ ? Mistake() : "";
   if (mistake.empty()) return kOk;
   PrintError((has_short_tests_ || has_expression_ ? "" : "--where: ") + mistake);
+  NoteLanguage();
+  return kRefused;
+}
+
+void WhereCheck::Hint(Context& context, const std::string& table) {
+  if (tested_.empty() || !IsTerminal(STDERR_FILENO)) return;
+  LearnFromTable(context, table);
+  const std::string mistake = examined_ ? Mistake() : "";
+  if (mistake.empty()) return;
+  PrintHint(mistake);
+  NoteLanguage();
+}
+
+void WhereCheck::NoteLanguage() const {
   if (has_short_tests_) {
     PrintNote(R"(That is the language of --where. In --filter and --if, a string is 'zip="5"'.)");
   }
@@ -328,12 +344,11 @@ Exit WhereCheck::Verdict() const {
         "That is the language of --where. An expression takes each value from --values, as in "
         "city <> :c, and tests a name with attribute_exists.");
   }
-  return kRefused;
 }
 
 bool CheckWhereOfKey(Context& context, const Key& key, const std::string& where,
                      const CheckedTests& others) {
-  WhereCheck check(ParseWhereOption(where).value_or(Conjuncts()), others);
+  WhereCheck check(ParseWhereOption(context, where).value_or(Conjuncts()), others);
   return check.ExamineItem(context, key) == kOk;
 }
 

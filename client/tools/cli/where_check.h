@@ -1,6 +1,6 @@
-// Refuses a --where that the items show to be a mistake. A misspelt name, a string without its
-// quotes, or 5 for "5" finds nothing, and finds everything if the test is negated. For the main
-// thread.
+// Finds a --where that the items show to be a mistake. A misspelt name, a string without its
+// quotes, or 5 for "5" finds nothing, and finds everything if the test is negated. A change is
+// refused, and a read gets a hint. For the main thread.
 #pragma once
 
 #include <cstdint>
@@ -37,6 +37,8 @@ class WhereCheck {
                const Reads& reads);
   // The same for the write of one item.
   Exit ExamineItem(Context& context, const Key& key);
+  // After a read that found nothing: tells a terminal what the table's first items suggest.
+  void Hint(Context& context, const std::string& table);
 
   void See(const Item& item);  // One that the command examines.
   Exit Verdict() const;        // By the items so far. It prints any refusal.
@@ -65,6 +67,7 @@ class WhereCheck {
   bool InDoubt() const;
   Condition FilterForDoubts(const model::KeySchema& keys) const;
   std::string Mistake() const;
+  void NoteLanguage() const;
 
   const bool has_short_tests_;
   const bool has_expression_;

@@ -5,6 +5,7 @@ import json
 import os
 import pathlib
 import pty
+import re
 import select
 import shlex
 import signal
@@ -121,6 +122,11 @@ class Shop(unittest.TestCase):
         terminal = self.terminal(line)
         self.assertEqual(terminal.end(), 0, terminal.shown)
         return terminal.shown
+
+    def finds_nothing(self, line, hint):
+        """Only a terminal gets the hint."""
+        self.assertEqual(self.quiet(line), "", line)
+        self.assertRegex(self.shown(line), "hint: .*" + re.escape(hint))
 
     def fill(self, items, keys="--partition-key id:N"):
         self.do(f"table create T {keys}")

@@ -1,4 +1,4 @@
-"""Input that means something else than its writer thinks is refused, and no command destroys more than it was asked to."""
+"""A change refuses input that seems to mean something else, and a read gives a hint. No command destroys more than it was asked to."""
 
 import os
 import subprocess
@@ -18,15 +18,18 @@ class Refusals(Shop):
         self.assertEqual(self.ids("--filter 'stock>=4' --filter 'stock<=5'"), [4, 5])
         self.do("item delete T --key 4 --if 'stock>=5'", "CONDITION_FAILED", code=1)
         self.quiet("item delete T --key 5 --if 'stock>=5'")
-        self.do("item scan T --filter stock=7 --filter stock=8", "'stock IN (", code=2)
-        for test in ("stock=>5", "stock~=5", "NOT stock=5", "stock>=5 AND more", "stock"):
-            self.do(f"item scan T --filter '{test}'", "--where", code=2)
+        self.finds_nothing("item scan T --filter stock=7 --filter stock=8", "'stock IN (")
+        for test in ("stock=>5", "stock~=5", "NOT stock=5", "stock>=5 AND more"):
+            self.finds_nothing(f"item scan T --filter '{test}'", "--where")
+            self.do(f"item delete T --key 4 --if '{test}'", "--where", code=2)
+        self.do("item scan T --filter stock", "--where", code=2)
 
     def test_comparisons_with_a_wrong_name_or_type(self):
         self.fill([{"id": 1, "stock": 7, "zip": "53111"}])
-        self.do("item scan T --filter zip=53111", "zip has the type S", code=1)
-        for line in ("item scan T --filter 'stokc!=7'", "item query T 1 --filter stokc=7", "item delete T --key 1 --if 'stokc!=7'"):
-            self.do(line, "Did you mean `stock`", code=1)
+        self.finds_nothing("item scan T --filter zip=53111", "zip has the type S")
+        self.finds_nothing("item query T 1 --filter stokc=7", "Did you mean `stock`")
+        self.assertEqual(self.ids("--filter 'stokc!=7'"), [1])
+        self.do("item delete T --key 1 --if 'stokc!=7'", "Did you mean `stock`", code=1)
         self.assertEqual(self.quiet("item scan T --filter stock=8"), "")
         self.assertEqual(self.ids("""--filter 'zip="53111"'"""), [1])
 
@@ -44,9 +47,9 @@ class Refusals(Shop):
     def test_slips_in_expressions(self):
         self.fill([{"id": 1, "city": "Bonn", "home": "Ulm", "zip": "53111"}])
         number = """--values '{":c":53111}'"""
-        for line in ("item scan T --filter-expression 'city <> Bonn'", "item query T 1 --filter-expression 'city = Ulm'",
-                     f"item scan T --filter-expression 'zip = :c' {number}",
-                     f"item update T --key 1 --set a=1 --condition 'zip <> :c' {number}",
+        self.finds_nothing("item query T 1 --filter-expression 'city = Ulm'", "'Ulm'")
+        self.finds_nothing(f"item scan T --filter-expression 'zip = :c' {number}", "zip has the type S")
+        for line in (f"item update T --key 1 --set a=1 --condition 'zip <> :c' {number}",
                      "item delete T --key 1 --condition 'city <> Bonn'"):
             with self.subTest(line):
                 self.do(line, "takes each value from --values", code=1)
@@ -68,7 +71,7 @@ class Refusals(Shop):
                                 "--set '\"a\"=2'": "quotes", "--remove a,b": "by itself", "--remove a=1": "plain path"}.items():
             self.do(f"item update T --key 1 {options}", advice, code=2)
         self.do("item increment T --key 1 5", "attribute comes first", code=2)
-        self.do("item get T --key 1 --fields '*'", "all attributes", code=2)
+        self.assertIn("all attributes", self.shown("item get T --key 1 --fields '*'"))
         self.do("item scan T --fields id,stokc", 'none of these items has the attribute "stokc"')
         self.quiet("item update T --key 1 --set 'first name=1' --set e-mail=2")
         self.quiet("""item update T --key 1 --update 'SET #n = :v' --names '{"#n":"stock+"}' --values '{":v":3}'""")
@@ -90,6 +93,23 @@ class Refusals(Shop):
             self.do(f"item update T --key 1 --set 'stock={word}'", code=2)
         self.assertEqual(self.ids("--filter stock=7"), [1])
 
+    def test_reads_take_odd_words_as_strings(self):
+        words = ["*", "id=a", "007", "True", "a*b", "$5"]
+        self.fill([{"id": word, "word": word} for word in words], "--partition-key id:S")
+        for word in words:
+            self.assertEqual(self.ids(f"--filter 'word={word}'"), [word])
+            self.assertIn(word, self.quiet(f"item get T --key '{word}'"))
+        self.do("item get T --key id=b", "no such item", code=1)
+
+    def test_a_number_that_loses_its_spelling_replaces_no_string(self):
+        self.fill([{"id": 1, "version": "1.9", "price": 1}])
+        for items in ("--key 1", "--where TRUE --yes"):
+            for number in ("1.10", "12e4"):
+                self.do(f"item update T {items} --set version={number}", "loses its spelling", code=1)
+        self.do("""item update T --where TRUE --yes --set price=9.90 --set 'version="1.10"'""")
+        self.assertEqual(self.found("item scan T"), [{"id": 1, "version": "1.10", "price": 9.9}])
+        self.quiet("item update T --key 1 --set version=1.1")
+
     def test_empty_and_misread_values(self):
         self.fill([{"id": "a", "n": n} for n in range(12)], "--partition-key id --sort-key n:N")
         self.do("item delete T --key '[\"a\",11]' --condition ''", "--condition is empty", code=2)
@@ -103,8 +123,8 @@ class Refusals(Shop):
         self.do("item query T a --limit 010", "octal", "Write 10", code=2)
         self.do("table update T --project --protect ,", "--protect is empty", code=2)
         for key, advice in {"id=a": 'Leave out "id="', "a\r": "blanks", "*": "wildcards"}.items():
-            self.assertIn(advice, (done := self.run_line(f"item query T '{key}'")).stderr)
-            self.assertNotEqual(done.returncode, 0)
+            self.finds_nothing(f"item query T '{key}'", advice)
+            self.do(f"item delete T --key '{key}'", advice, code=1)
         self.quiet("""item query T '"*"'""")
         self.assertEqual(len(self.ids()), 12)
 
@@ -240,46 +260,19 @@ class Files(Shop):
             self.assertEqual((make(name.split(".")[0], "--new-key"), (self.here / name).read_text()), (1, "the only copy"))
         self.assertEqual([make("app"), make("app"), make("app", "--new-key")], [0, 0, 0])
 
-    def test_an_export_replaces_only_an_export(self):
-        self.fill([{"id": 1}, {"id": 2}], "--partition-key id:N")
+    def test_an_export_replaces_a_file_only_if_it_is_told_to(self):
+        self.fill([{"id": 1}, {"id": 2}])
         self.do("key generate --out root.key")
-        self.do("item delete T --where 'id = 2' --save old.json --yes")
-        (self.here / "other.json").write_text('{"name":"of another table"}\n')
-        for name in ("root.key", "old.json", "other.json"):
-            self.keeps(name, f"export T {name}")
-        for line in ("export T a.json", "export T a.json --typed", "export T a.csv --format csv") * 2:
-            self.do(line)
-
-    def test_an_export_keeps_the_only_copy_of_items(self):
-        self.fill([{"id": "a", "name": "Ana"}], "--partition-key id:S")
-        self.do("table create twin --like T")
-        self.do("""item put twin '{"id":"a","name":"Pen"}'""")
-        self.do("export twin twin.json")
-        self.keeps("twin.json", "export T twin.json")
-        for name, text in {"users.json": '{"id":"u","name":"Ute"}\n', "orders.json": '{"id":"a","total":5}\n',
-                           "notes.csv": "id,name,notes\na,Ana,call her\n", "package.json": '{"name":"my-app","author":{"id":7}}'}.items():
-            (self.here / name).write_text(text)
-            self.keeps(name, f"export T {name}")
         self.do("export T own.json")
-        self.do("table delete T --yes")
-        self.do("table create T --like twin")
-        self.keeps("own.json", "export T own.json")
-        self.load([{"id": "b", "name": "Bo"}])
-        self.keeps("own.json", "export T own.json")
-
-    def test_a_nightly_export_goes_on(self):
-        self.fill([{"id": 1, "n": 1}, {"id": 2, "n": 1}], "--partition-key id:N --ttl until")
-        for name, text in {"a.json": '{"id":0,"n":0}\n{"id":1,"n":0}\n', "a.csv": "id,n\n0,x\n1,0\n", "typed.json": '{"id":{"N":"2"}}\n',
-                           "expired.json": f'{{"id":9,"until":{int(time.time()) - 60}}}\n', "empty.csv": "id\n"}.items():
-            (self.here / name).write_text(text)
-            self.do(f"export T {name}")
-        self.do("item delete T --where TRUE --yes")
-        self.keeps("a.json", "export T a.json")
-        self.load([{"id": 3}])
-        if not os.listxattr(self.here / "a.json"):
-            self.skipTest("this file system has no extended attributes")
-        self.do("export T a.json")
-        self.assertEqual((self.here / "a.json").read_text(), '{"id":3}\n')
+        self.do("export T own.csv")
+        self.do("item delete T --key 2")
+        (self.here / "link.json").symlink_to("own.json")
+        for name in ("root.key", "own.json", "own.csv", "link.json"):
+            self.keeps(name, f"export T {name}")
+        self.do("export absent own.json --overwrite", code=1)
+        self.assertEqual(len((self.here / "own.json").read_text().splitlines()), 2)
+        self.do("export T link.json --overwrite")
+        self.assertEqual((self.here / "own.json").read_text(), '{"id":1}\n')
 
 
 class Losses(Shop):

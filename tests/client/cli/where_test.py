@@ -27,28 +27,27 @@ class Where(Shop):
         for where in ("", " ", "-- nothing", "total", "total == 5", "n = 1 n = 2", "n = ?", "n = 'a", "n = 1; n = 2", "(" * 200):
             self.do(f"item scan T --where {shlex.quote(where)}", "--where", code=2)
         for where in ('status = "open"', "status = open", 'status IN ["open"]'):
-            self.do(f"item scan T --where {shlex.quote(where)}", "single quotes: 'open'", code=1)
+            self.finds_nothing(f"item scan T --where {shlex.quote(where)}", "single quotes: 'open'")
         self.quiet("item scan T --where 'total > n'")
 
-    def test_a_wrong_type_or_name_is_refused(self):
+    def test_a_wrong_type_or_name_gets_its_true_answer(self):
         self.fill(ORDERS, KEYS)
-        for where, said in {"total <> '10'": "total has the type N", "address.citty <> 'Bonn'": "Did you mean `city`",
-                            "Total >= 100": "Did you mean `total`", "address.city <> Bonn": "'Bonn'",
-                            "refunded <> TRUE": "refunded IS MISSING", "size(nmae) > 0": "nmae"}.items():
-            for command in ("scan T", "scan T --count", "query T c1", "scan T --index by_status"):
-                self.assertEqual(self.do(f"item {command} --where {shlex.quote(where)}", said, code=1), "")
-        self.do("item query T c1 --where \"n <> '4'\"", "n has the type N", code=1)
-        self.quiet("item scan T --where \"total <> 10 AND (refunded IS MISSING OR refunded <> TRUE) AND NOT address.city = 'Bonn'\"")
-        for where in ("'total' > 5", "'status' IN ('open')", "begins_with('status', 'o')"):
-            self.do(f"item scan T --where {shlex.quote(where)}", "names no attribute", code=2)
+        for where, said in {"total = '10'": "total has the type N", "address.citty = 'Bonn'": "Did you mean `city`",
+                            "Total >= 100": "Did you mean `total`", "address.city = Bonn": "'Bonn'", "size(nmae) > 0": "nmae",
+                            "'status' IN ('open')": "names no attribute"}.items():
+            for command in ("scan T", "query T c1", "scan T --index by_status"):
+                self.finds_nothing(f"item {command} --where {shlex.quote(where)}", said)
+        for where, count in {"refunded = TRUE": 0, "refunded <> TRUE": 30, "total <> '10'": 30, "'a' = 'a'": 30}.items():
+            self.assertEqual(self.quiet(f"item scan T --count --where {shlex.quote(where)}"), f"{count}\n")
+        self.assertNotIn("hint", self.shown("item scan T --where 'total = 5'"))
 
-    def test_one_item_confirms_a_name_or_type(self):
+    def test_one_item_confirms_a_name_or_type_for_a_change(self):
         self.fill([{"id": n, "zip": "1", "paid": 1, "status": "paid"} for n in range(3000)])
         for rare in (0, 1, 2):  # Not all of them are on the first page.
             self.load([{"id": rare, f"rare{rare}": 1, "zip": rare}])
-            self.assertEqual(self.quiet(f"item scan T --count --where 'rare{rare} = 1 AND zip = {rare}'"), "1\n")
-        self.assertEqual(self.quiet("item query T 7 --count --where 'id = 7 AND paid = 1'"), "1\n")
-        self.do("item scan T --where 'status <> paid'", "single quotes: 'paid'", code=1)
+            self.do(f"item delete T --yes --where 'rare{rare} = 1 AND zip = {rare}'")
+        self.do("item delete T --yes --where 'status <> paid'", "single quotes: 'paid'", code=1)
+        self.assertEqual(self.quiet("item scan T --count"), "2997\n")
 
     def test_queries(self):
         self.fill(ORDERS, KEYS)

@@ -181,7 +181,7 @@ class Fastpath(Cluster):
     def items(self, table):
         """All items, with bytes in base64. Also empty if the table does not exist yet."""
         done = self.run("export", "--quiet", table)
-        lines = re.sub(r'(?<=[:,\[])b64"', '"', done.stdout).splitlines() if done.returncode == 0 else []
+        lines = re.sub(r'{"fastpath:B":("[^"]*")}', r"\1", done.stdout).splitlines() if done.returncode == 0 else []
         return normal(json.loads(line, parse_float=decimal.Decimal, parse_int=decimal.Decimal) for line in lines)
 
 

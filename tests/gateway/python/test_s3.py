@@ -242,10 +242,10 @@ class CommandLineInS3(S3Test):
     def test_json_lines_are_one_object_and_an_outage_in_its_middle_is_no_wrong_input(self):
         table, copy, lines = filled(noise(25, 300_000)), filled([]), self.folder + "/items.json"
         self.proxy.fault = lambda *_: "internal_error"
-        self.check_fails(["--typed", "export", table, lines], "InternalError", 4, AWS_MAX_ATTEMPTS="1")
+        self.check_fails(["--typed", "export", table, lines, "--overwrite"], "InternalError", 4, AWS_MAX_ATTEMPTS="1")
         self.proxy.fault = lambda *_: None
         self.said("--typed", "export", table, lines)
-        self.assertEqual(self.server.keys(self.bucket), [f"{ODD}/.items.json.fastpath", f"{ODD}/items.json"])
+        self.assertEqual(self.server.keys(self.bucket), [f"{ODD}/items.json"])
         reads = itertools.count()
         self.proxy.fault = lambda method, _: "internal_error" if method == "GET" and next(reads) == 1 else None
         self.check_fails(["import", copy, lines, "--continue-on-error"], "InternalError", 4, AWS_MAX_ATTEMPTS="1")
@@ -253,15 +253,11 @@ class CommandLineInS3(S3Test):
         self.said("import", copy, lines)
         self.assertEqual(items_of(copy), items_of(table))
 
-    def test_an_export_replaces_that_of_its_own_table_whose_items_have_all_turned_over(self):
+    def test_an_export_replaces_an_object_only_if_it_is_told_to(self):
         table, lines = filled([{"p": {"S": "old"}}]), self.folder + "/queue.json"
         self.said("export", table, lines)
-        self.db.delete_item(TableName=table, Key={"p": {"S": "old"}})
-        self.db.put_item(TableName=table, Item={"p": {"S": "new"}})
-        self.said("export", table, lines)
-        self.check_fails(["export", filled([{"p": {"S": "new"}}]), lines], "is an export of " + table)
-        self.server.client.put_object(Bucket=self.bucket, Key=f"{ODD}/queue.json", Body='{"p":"of another program"}')
-        self.check_fails(["export", table, lines], "their only copy")
+        self.check_fails(["export", table, lines], "--overwrite")
+        self.said("export", table, lines, "--overwrite")
 
     def test_tls_needs_a_trusted_certificate_of_the_endpoint(self):
         create = ["backup", "create", self.folder, "--table", filled(numbered(3))]

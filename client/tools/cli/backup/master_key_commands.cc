@@ -81,9 +81,7 @@ absl::StatusOr<FilesByKey> CountFilesAt(const Context& context,
     const absl::StatusOr<FilesByKey> counted = backup::CountFilesByKey(*location);
     if (!counted.ok()) return counted.status();
     if (counted->empty()) {
-      return absl::NotFoundError(place +
-                                 " has no files, so it cannot tell which keys are needed. Check "
-                                 "that it is mounted, or leave it out");
+      PrintWarning(place + " has no files. Check that it is mounted before you delete a key");
     }
     for (const auto& [name, files] : *counted) all[name] += files;
   }

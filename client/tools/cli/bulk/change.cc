@@ -250,8 +250,9 @@ void AddBulkOptions(CLI::App& command, BulkArguments& arguments) {
 }
 
 Exit ChangeMatches(Context& context, const std::string& table, const std::string& where,
-                   const std::optional<Update>& update, const BulkArguments& arguments) {
-  const std::optional<Conjuncts> conjuncts = ParseWhereOption(where);
+                   const std::optional<Update>& update, const std::vector<Path>& respelled,
+                   const BulkArguments& arguments) {
+  const std::optional<Conjuncts> conjuncts = ParseWhereOption(context, where);
   if (!conjuncts) return kUsage;
   Exit exit = kOk;
   const std::optional<api::Table> described = Describe(context, table, exit);
@@ -261,11 +262,18 @@ Exit ChangeMatches(Context& context, const std::string& table, const std::string
       arguments.index.empty() ? nullptr : IndexNamed(*described, arguments.index);
   if (index == nullptr && !arguments.index.empty()) return kRefused;
   if (exit = CheckBulkChange(*described, update, arguments.save); exit != kOk) return exit;
+  std::string string_stays;
   const auto obstacle = [&](const Item& item) {
+    if (string_stays.empty()) string_stays = WhyStringStays(respelled, item);
     return arguments.save.empty() ? "" : WhyIrreversible(*described, update, item);
   };
   BulkMatches matches;
-  if (exit = FindMatches(context, *described, index, *conjuncts, obstacle, matches); exit != kOk) {
+  exit = FindMatches(context, *described, index, *conjuncts, obstacle, matches);
+  if (exit == kOk && !string_stays.empty()) {
+    PrintError("in a match, " + string_stays);
+    exit = kRefused;
+  }
+  if (exit != kOk) {
     PrintNote("nothing was changed");
     return exit;
   }

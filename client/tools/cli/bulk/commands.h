@@ -19,9 +19,10 @@ struct BulkArguments {
 // Requires that the command has --key and --where.
 void AddBulkOptions(CLI::App& command, BulkArguments& arguments);
 
-// Without `update` it deletes. `where` is the option's text.
+// Without `update` it deletes. `where` is the option's text. `respelled`: as in expressions.h.
 Exit ChangeMatches(Context& context, const std::string& table, const std::string& where,
-                   const std::optional<Update>& update, const BulkArguments& arguments);
+                   const std::optional<Update>& update, const std::vector<Path>& respelled,
+                   const BulkArguments& arguments);
 
 void AddUndo(CLI::App& item, Context& context, Exit& exit);
 

@@ -299,7 +299,8 @@ The table must exist. This copies the keys and indexes from another cluster:
 These formats are recognised automatically:
   JSON       one object per line, objects over several lines, or a list of them
   DynamoDB   its JSON ({"id":{"S":"a"}}), an export to S3 (its folder), the output of
-             `aws dynamodb scan`, a file for `aws dynamodb batch-write-item`
+             `aws dynamodb scan`, a file for `aws dynamodb batch-write-item`,
+             a model of NoSQL Workbench
   tables     CSV or TSV whose header names the table's key; also with semicolons.
              An empty cell is an attribute that the item does not have.
 Files may be compressed by gzip. They are UTF-8, unless a byte order mark or --encoding
@@ -308,6 +309,8 @@ says otherwise.
 Columns in which all cells are numbers, or true and false, are read as such, unless
 --types says otherwise. Cells with leading zeros are texts. The types are printed.
 Maps and lists stay texts, unless their column is named: --types address:JSON.
+Cells with DynamoDB's JSON, as from AWS's console, become their values.
+Repeated headers, and row numbers in a first column without a name, are left out.
 A heading may have the type too, as in zip:S. `export` writes such headings.
 A column "User ID" is taken for the key user_id, if no other column can be meant.
 A last row of CSV that only totals the others is refused, unless --totals decides.)help";
