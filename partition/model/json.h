@@ -1,6 +1,6 @@
 // Items as JSON, in three dialects:
 //   plain: string -> S, number -> N, true/false -> BOOL, null -> NULL, [] -> L, {} -> M
-//   exact: plain, with <<1, 2>> for a set and b64"AP8=" for B. With those it is not JSON.
+//   exact: plain, with the marks of json_marks.h for sets and B, so that every item comes back.
 //   typed: DynamoDB's, which also has B and the sets: {"S":"x"} {"N":"1.50"}
 //          {"B":"base64"} {"BOOL":true} {"NULL":true} {"M":{..}} {"L":[..]}
 //          {"SS":[..]} {"NS":["1",..]} {"BS":["base64",..]}
