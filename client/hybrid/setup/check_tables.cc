@@ -30,9 +30,10 @@ SELECT c.oid, pg_get_userbyid(c.relowner), pg_has_role(c.relowner, 'USAGE'),
 FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE $tables$)";
 
 constexpr char kLaterChanges[] =
-    "PostgreSQL refuses SET UNLOGGED of a published table. If a migration leaves one without a "
-    "usable replica identity, its UPDATE and DELETE fail until it is taken out of the publication; "
-    "a running pair does that if it owns the publication";
+    "PostgreSQL refuses SET UNLOGGED of a published table, and SET EXPRESSION of its virtual "
+    "generated columns: drop such a column and add it again. If a migration leaves a table without "
+    "a usable replica identity, its UPDATE and DELETE fail until it is taken out of the "
+    "publication; a running pair does that if it owns the publication";
 
 // The settings of a table go by the names of attributes, whatever key an item has.
 void NoteOtherEntities(const BoundMapping& bound, Names& notes) {
