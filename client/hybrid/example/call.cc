@@ -4,6 +4,7 @@
 #include <cstdio>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
@@ -32,7 +33,7 @@ Reply NoText(const char* name) {
 
 bool FitsTitle(const std::string& text) {
   const auto begins_character = [](char byte) { return (byte & 0xc0) != 0x80; };
-  return !text.empty() &&
+  return !absl::StripAsciiWhitespace(text).empty() &&
          std::count_if(text.begin(), text.end(), begins_character) <= kTitleLimitCharacters;
 }
 
@@ -83,7 +84,8 @@ std::optional<Reply> ReadBody(const std::string& json, Needs needs, Call& call) 
   if (!body.ok()) return Refusal(400, "The body is not a JSON object in UTF-8.");
   if (needs.title && !ReadText(body->Find("title"), call.title)) return NoText("title");
   if (needs.title && !FitsTitle(call.title)) {
-    return Refusal(400, absl::StrCat("A title has 1 to ", kTitleLimitCharacters, " characters."));
+    return Refusal(400, absl::StrCat("A title has 1 to ", kTitleLimitCharacters,
+                                     " characters, and not only blanks."));
   }
   if (needs.draft && !ReadText(body->Find("draft"), call.draft)) return NoText("draft");
   if (needs.draft_tag &&

@@ -31,6 +31,11 @@ std::string TokenAfter(const Call& call, const hybrid::Saved& saved) {
   return token.ToString();
 }
 
+// An autosave can arrive between CheckDraft and the snapshot, so the caller gets the saved text.
+client::Item BodyOf(const hybrid::EntitySnapshot& snapshot) {
+  return MakeItem({{"number", snapshot.number}, {"text", snapshot.entity.Text("draft")}});
+}
+
 }  // namespace
 
 Reply Proposals::List(const Call& call) {
@@ -117,6 +122,7 @@ Reply Proposals::Publish(const Call& call) {
 }
 
 Reply Proposals::Delete(const Call& call) {
+  if (const auto error = CheckDraft(call)) return Committed(call, call.id, *error);
   return Committed(call, call.id, repository_.Delete(KeyOf(call.id), call.version));
 }
 
@@ -124,13 +130,23 @@ Reply Proposals::TakeSnapshot(const Call& call) {
   const auto newest = repository_.Snapshots(KeyOf(call.id));
   if (!newest.ok()) return Refusal(newest.error());
   for (const hybrid::EntitySnapshot& each : *newest) {
-    if (each.note != call.trace) continue;
-    return {.body = MakeItem({{"number", each.number}}), .replayed = true};
+    if (each.note == call.trace) return {.body = BodyOf(each), .replayed = true};
   }
+  if (const auto error = CheckDraft(call)) return Refusal(*error);
   return guards_.WithinQuota(call, [&] {
     const auto taken = repository_.Snapshot(KeyOf(call.id), call.trace);
-    return taken.ok() ? Reply{MakeItem({{"number", taken->number}})} : Refusal(taken.error());
+    return taken.ok() ? Reply{BodyOf(*taken)} : Refusal(taken.error());
   });
+}
+
+// The repository's Delete and Snapshot take no draft tag, so the service compares it first.
+std::optional<hybrid::Error> Proposals::CheckDraft(const Call& call) {
+  if (call.draft_tag == kAnyDraft) return std::nullopt;
+  const auto got = repository_.Get(KeyOf(call.id), {.latest = true});
+  if (!got.ok()) return got.error();
+  if (got->entity == nullptr) return hybrid::Error{hybrid::ErrorClass::kNotFound};
+  if (got->entity->draft_tag == call.draft_tag) return std::nullopt;
+  return hybrid::Error{.kind = hybrid::ErrorClass::kConflict, .current = got->entity};
 }
 
 // The reply to a write to PostgreSQL. If an earlier try of the request has committed, this one is

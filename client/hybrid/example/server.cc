@@ -56,8 +56,8 @@ std::vector<Route> Routes() {
        &Proposals::Publish,
        kOnce,
        {.draft_tag = true, .version = true}},
-      {&Server::Post, one + "/snapshots", &Proposals::TakeSnapshot, kOnce},
-      {&Server::Delete, one, &Proposals::Delete, kOnce, {.version = true}},
+      {&Server::Post, one + "/snapshots", &Proposals::TakeSnapshot, kOnce, {.draft_tag = true}},
+      {&Server::Delete, one, &Proposals::Delete, kOnce, {.draft_tag = true, .version = true}},
   };
 }
 

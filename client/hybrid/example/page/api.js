@@ -6,8 +6,10 @@ const WRITE_TRIES = 32;
 const READ_TRIES = 2;
 const LONGEST_PAUSE_S = 4; // Retries must leave room for autosaves within the rate limit.
 const TIME_LIMIT_MS = 15000;
+const READ_AGAIN_MS = 3000;
 
 export const pause = (ms) => new Promise((done) => setTimeout(done, ms));
+export const mayPass = (answer) => answer.status === 0 || answer.status === 503;
 export const newKey = () => crypto.getRandomValues(new Uint32Array(4)).join("-");
 
 // One try. `status` is 0 if there was no answer. The token of an `old` request is not the newest.
@@ -39,18 +41,22 @@ export async function call(request) {
   for (let tries = 1; ; tries++) {
     const answer = await send(request);
     if (answer.ok) return answer;
-    const mayPass = answer.status === 0 || answer.status === 503;
-    if (!mayPass || tries === (request.method ? WRITE_TRIES : READ_TRIES)) throw Object.assign(new Error(answer.error), { answer });
+    const isLast = tries === (request.method ? WRITE_TRIES : READ_TRIES);
+    if (isLast || !mayPass(answer)) throw Object.assign(new Error(answer.error), { answer });
     await pause(1000 * Math.min(tries, LONGEST_PAUSE_S));
   }
 }
 
 const newestReads = new Map(); // By path.
 
-// Passes the answer to `show`, unless a later read of the path has begun.
-export async function read(name, path, show) {
+// Passes the answer to `show` or the error to `fail`, unless a later read of the path has begun.
+// During an outage the read repeats itself.
+export async function read(name, path, show, fail) {
   const request = { name, path };
+  const isNewest = () => newestReads.get(path) === request;
   newestReads.set(path, request);
-  const answer = await call(request);
-  if (newestReads.get(path) === request) show(answer);
+  await call(request).then((answer) => isNewest() && show(answer), (error) => {
+    if (isNewest()) fail(error);
+    if (mayPass(error.answer)) setTimeout(() => isNewest() && read(name, path, show, fail), READ_AGAIN_MS);
+  });
 }

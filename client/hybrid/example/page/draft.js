@@ -43,7 +43,7 @@ export class Draft {
     await this.#save();
     if (this.theirs) throw new Error("Choose between the two texts first.");
     if (this.error) throw this.error;
-    if (this.#saved !== text) throw new Error("The draft has changed since your click. Try again.");
+    if (this.#saved !== text) throw new Error("The draft has changed since your click.");
     return this.tag;
   }
 

@@ -1,6 +1,6 @@
 // The actions of the page. An action takes its proposal, version and text at the click. The actions
 // of one proposal run one after another; reads, autosaves and other proposals do not wait for them.
-import { call, newKey, read, send } from "./api.js";
+import { call, mayPass, newKey, read, send } from "./api.js";
 import { Draft } from "./draft.js";
 import { hasKept, keep } from "./kept.js";
 import { $, notify, onClick, showAudit, showEditor, showList, showSnapshots } from "./view.js";
@@ -13,11 +13,10 @@ let openId = location.hash.slice(1);
 let proposals = [];
 let lastAction;
 let adding = false;
-let fetchFailure; // Its notice goes when a proposal can be fetched again.
+let readFailure; // Its notice goes when a read works again.
 
 const pathOf = (id) => `proposals/${encodeURIComponent(id)}`;
 const opened = () => editors.get(openId);
-const complain = (error) => notify(error.message);
 
 function newEditor(proposal) {
   const { id } = proposal;
@@ -25,11 +24,11 @@ function newEditor(proposal) {
     id,
     proposal,
     draft: new Draft(pathOf(id), proposal, () => editor.draft.error?.answer?.status === 404 ? gone(editor) : draw()),
-    title: null,         // A typed title, until its rename has ended.
-    snapshots: [],       // Null: they cannot be listed.
-    busy: new Set(),     // The names of the waiting actions.
+    title: null,          // A typed title, until its rename has ended.
+    snapshots: undefined, // Until they are read. Null: they cannot be listed.
+    busy: new Map(),      // The waiting actions by name, each with the text of its click.
     queue: Promise.resolve(),
-    versions: new Map(), // From the version before each own write to the one after it.
+    versions: new Map(),  // From the version before each own write to the one after it.
   };
   return editor;
 }
@@ -53,13 +52,15 @@ function choose(id) {
 
 function open(id) {
   choose(id);
-  fetchProposal(id);
+  if (id) fetchProposal(id);
 }
 
 function keepTyped({ proposal, draft, title }, withSaved) {
   if (draft.unsaved || (draft.typed && withSaved)) keep(`Your draft of "${proposal.title}"`, draft.text);
   keep(`Your title for "${proposal.title}"`, title?.text);
 }
+
+const keepClicked = ({ proposal, busy }, name) => keep(`"${proposal.title}" at your click on ${$(name).textContent}`, busy.get(name));
 
 function close(id) {
   editors.delete(id);
@@ -74,29 +75,50 @@ function gone(editor) {
   notify(`"${editor.proposal.title}" was deleted.`);
 }
 
-async function fetchProposal(id) {
-  const tag = editors.get(id)?.draft.tag;
-  try {
-    await read("fetch", pathOf(id), ({ proposal }) => {
-      if ($("notice").textContent === fetchFailure) notify("");
-      if (!editors.has(id)) editors.set(id, newEditor(proposal));
-      Object.assign(editors.get(id), { proposal }).draft.follow(proposal, tag);
-      draw();
-      drawSnapshots();
-      fetchSnapshots(editors.get(id));
-    });
-  } catch (error) {
-    complain(error);
-    fetchFailure = error.message;
-    if (!editors.has(id)) choose(id === openId ? "" : openId);
-    else if (error.answer?.status === 404) gone(editors.get(id));
-  }
+// A failed read hides no other notice, and says the same only once.
+function readFailed({ message }) {
+  if ($("notice").hidden && message !== readFailure) notify(message);
+  readFailure = message;
 }
 
-const fetchSnapshots = (editor) => read("snapshots", `${pathOf(editor.id)}/snapshots`, ({ snapshots }) => { editor.snapshots = snapshots; })
-  .catch(() => { editor.snapshots = null; }).then(drawSnapshots);
-const fetchList = () => read("list", "proposals", (answer) => { ({ proposals } = answer); }).then(draw, complain);
-const report = () => read("audit report", "audit", showAudit).catch(() => showAudit(null));
+function readWorked() {
+  if ($("notice-text").textContent === readFailure) notify("");
+  readFailure = undefined;
+}
+
+function fetchProposal(id) {
+  const tag = editors.get(id)?.draft.tag;
+  return read("fetch", pathOf(id), ({ proposal }) => {
+    readWorked();
+    if (!editors.has(id)) editors.set(id, newEditor(proposal));
+    Object.assign(editors.get(id), { proposal }).draft.follow(proposal, tag);
+    draw();
+    drawSnapshots();
+    fetchSnapshots(editors.get(id));
+  }, (error) => {
+    if (error.answer.status === 404 && editors.has(id)) gone(editors.get(id));
+    else if (mayPass(error.answer) || editors.has(id)) readFailed(error);
+    else if (id === openId) {
+      notify(error.message);
+      choose("");
+    }
+  });
+}
+
+function fetchSnapshots(editor) {
+  const show = (snapshots) => {
+    editor.snapshots = snapshots;
+    drawSnapshots();
+  };
+  read("snapshots", `${pathOf(editor.id)}/snapshots`, ({ snapshots }) => show(snapshots), () => show(null));
+}
+
+const fetchList = () => read("list", "proposals", (answer) => {
+  readWorked();
+  ({ proposals } = answer);
+  draw();
+}, readFailed);
+const report = () => read("audit report", "audit", showAudit, () => showAudit(null));
 const refresh = (id) => Promise.all([id && fetchProposal(id), fetchList(), report()]);
 
 function change(request) {
@@ -105,8 +127,8 @@ function change(request) {
   return call(lastAction);
 }
 
-// `work` gets a function that sends the request. `version` is the one that the user saw.
-function act(editor, name, work, version = editor.proposal.version) {
+// `work` gets a function that sends the request. `version` and `text` are those that the user saw.
+function act(editor, name, work, { version = editor.proposal.version, text }) {
   const user = $("user").value;
   const write = async (method, suffix, body) => {
     while (editor.versions.has(version)) version = editor.versions.get(version);
@@ -115,7 +137,7 @@ function act(editor, name, work, version = editor.proposal.version) {
     return answer;
   };
   notify("");
-  editor.busy.add(name);
+  editor.busy.set(name, text);
   draw();
   editor.queue = editor.queue.then(() => work(write))
     .catch((error) => notify(`Cannot ${name} "${editor.proposal.title}". ${error.message}`))
@@ -126,12 +148,25 @@ function act(editor, name, work, version = editor.proposal.version) {
     });
 }
 
-// Saves the text at once, although the action may have to wait.
+// Saves the text at once, although the action may have to wait. The action names that draft, so the
+// service refuses it after any later save. A failed action keeps the text.
 function actOnDraft(editor, name, work) {
+  const { text } = editor.draft;
   const saved = editor.draft.flush();
   saved.catch(() => {}); // The action reports the error.
-  act(editor, name, async (write) => work(write, await saved));
+  act(editor, name, (write) => saved.then((tag) => work(write, { draft_tag: tag }, text)).catch((error) => {
+    keepClicked(editor, name);
+    throw new Error(`${error.message}${text.trim() && " The text of your click is kept on this page."}`);
+  }), { text });
 }
+
+const publish = (editor) => actOnDraft(editor, "publish", (write, body) => write("POST", "/publish", body));
+
+const takeSnapshot = (editor) => actOnDraft(editor, "snapshot", async (write, body, text) => {
+  const answer = await write("POST", "/snapshots", body);
+  if ("quota_left" in answer) $("quota").textContent = `${answer.quota_left} left today`;
+  if (answer.text !== text) throw new Error("The draft changed at that moment, and the snapshot has the newer text.");
+});
 
 function typeTitle() {
   const editor = opened();
@@ -146,15 +181,16 @@ function rename() {
   title.sent = true;
   act(editor, "rename", async (write) => {
     try {
-      if (title.text !== editor.proposal.title) await write("PATCH", "", { title: title.text });
-      editor.proposal = { ...editor.proposal, title: title.text };
+      const text = title.text.trim();
+      if (text !== editor.proposal.title) await write("PATCH", "", { title: text });
+      editor.proposal = { ...editor.proposal, title: text };
     } catch (error) {
       keep(`Your title for "${editor.proposal.title}"`, title.text);
       throw error;
     } finally {
       if (editor.title === title) editor.title = null;
     }
-  }, title.version);
+  }, { version: title.version });
 }
 
 function restore(text) {
@@ -165,9 +201,8 @@ function restore(text) {
 
 function remove(editor) {
   if (!confirm(`Delete "${editor.proposal.title}"?`)) return;
-  const { text } = editor.draft;
-  act(editor, "delete", async (write) => {
-    await write("DELETE", "", {});
+  actOnDraft(editor, "delete", async (write, body, text) => {
+    await write("DELETE", "", body);
     if (editor.draft.text !== text) keepTyped(editor, true);
     close(editor.id);
   });
@@ -177,7 +212,7 @@ function remove(editor) {
 async function add() {
   const title = $("new-title").value;
   notify("");
-  const { id } = await change({ name: "add", method: "POST", path: "proposals", body: { title }, user: $("user").value });
+  const { id } = await change({ name: "add", method: "POST", path: "proposals", body: { title: title.trim() }, user: $("user").value });
   if ($("new-title").value === title) $("create").reset();
   const waits = $("create").contains(document.activeElement); // Otherwise the user may be typing in another proposal.
   if (waits) choose(id);
@@ -215,24 +250,26 @@ $("draft").addEventListener("input", () => opened().draft.type($("draft").value)
 $("title").addEventListener("input", typeTitle);
 $("title").addEventListener("change", rename);
 $("title").addEventListener("blur", rename);
-onClick($("publish"), () => actOnDraft(opened(), "publish", (write, tag) => write("POST", "/publish", { draft_tag: tag })));
-onClick($("snapshot"), () => actOnDraft(opened(), "snapshot", async (write) => {
-  const answer = await write("POST", "/snapshots", {});
-  if ("quota_left" in answer) $("quota").textContent = `${answer.quota_left} left today`;
-}));
+onClick($("publish"), () => publish(opened()));
+onClick($("snapshot"), () => takeSnapshot(opened()));
 onClick($("delete"), () => remove(opened()));
 onClick($("fetch"), () => fetchProposal(openId));
 onClick($("save-mine"), () => opened().draft.saveMine());
 onClick($("take-theirs"), () => opened().draft.takeTheirs());
 $("conflict").addEventListener("click", () => notify(""));
+onClick($("close-notice"), () => notify(""));
 onClick($("report"), report);
-onClick($("repeat"), () => repeat().catch(complain));
+onClick($("repeat"), () => repeat().catch((error) => notify(error.message)));
 onClick($("flood"), flood);
 addEventListener("beforeunload", (event) => {
   const unsaved = [...editors.values()].some(({ draft, title, busy }) => draft.unsaved || title || busy.size > 0);
   if (unsaved || hasKept() || $("new-title").value) event.preventDefault();
 });
-addEventListener("pagehide", () => editors.forEach((editor) => keepTyped(editor, false)));
+addEventListener("pagehide", () => editors.forEach((editor) => {
+  keepTyped(editor, false);
+  editor.busy.forEach((text, name) => text && keepClicked(editor, name));
+}));
+addEventListener("hashchange", () => open(location.hash.slice(1)));
 
 draw();
 report();

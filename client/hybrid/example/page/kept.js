@@ -17,7 +17,7 @@ function store(texts) {
 export const hasKept = () => kept.length > 0;
 
 export function keep(label, text) {
-  if (text && !kept.some((each) => each.text === text)) store([{ label, text }, ...kept]);
+  if (text?.trim() && !kept.some((each) => each.text === text)) store([{ label, text }, ...kept]);
 }
 
 store(kept);

@@ -28,7 +28,7 @@ const badge = (store) => span(`store ${store}`, store);
 const time = (ms) => new Date(Number(ms)).toLocaleTimeString();
 
 export function notify(text) {
-  $("notice").textContent = text;
+  $("notice-text").textContent = text;
   $("notice").hidden = !text;
 }
 
@@ -70,12 +70,12 @@ export function showEditor(editor, id) {
   $("saved").classList.toggle("danger", Boolean(draft.theirs ?? draft.error));
   $("state").textContent = proposal.state;
   $("published").textContent = proposal.published ?? "";
-  $("waiting").textContent = busy.size > 0 ? `Waiting: ${[...busy].join(", ")}` : "";
+  $("waiting").textContent = busy.size > 0 ? `Waiting: ${[...busy.keys()].join(", ")}` : "";
   for (const name of ["publish", "snapshot", "delete"]) $(name).ariaDisabled = busy.has(name);
 }
 
 export function showSnapshots(snapshots, restore) {
-  $("snapshots").dataset.empty = snapshots ? "There are none yet." : "They cannot be listed now.";
+  $("snapshots").dataset.empty = snapshots ? "There are none yet." : snapshots === null ? "They cannot be listed now." : "Loading…";
   $("snapshots").replaceChildren(...(snapshots ?? []).map(({ at_ms, by, text }) => element("li", {},
     span("hint", `${time(at_ms)}, ${by}`), span("text", text), button(() => restore(text), {}, "Restore"))));
 }

@@ -61,6 +61,7 @@ const steps = {
     await holds(other, KEPT, "A paragraph of the first tab.");
 
     await click(page, "Take snapshot");
+    await sees(page, "#notice", /Cannot snapshot.*changed meanwhile/);
     await holds(page, "#theirs", "Words of the second.");
     await holds(page, "#draft", "A paragraph of the first tab.");
     await click(page, "Take theirs");
@@ -76,7 +77,19 @@ const steps = {
     await click(page, "Publish");
     await sees(page, "#notice", "changed meanwhile");
     await holds(page, "#draft", "Words of the second. More.");
+    await holds(page, KEPT, "Words of the second.");
     assert.equal((await stored(idOf(page))).published, undefined);
+    await click(page, "Close");
+    assert.ok(await page.locator("#notice").isHidden());
+  },
+  async "delete refuses them too"(page) {
+    await append(other, " Most.");
+    await sees(other, "#saved", /^Saved$/);
+    page.once("dialog", (dialog) => dialog.accept());
+    await click(page, "Delete");
+    await sees(page, "#notice", /Cannot delete.*changed meanwhile/);
+    await holds(page, "#draft", "Words of the second. More. Most.");
+    await picture(page, "refused");
   },
   async "a double click is one action"(page) {
     const { version } = await stored(idOf(page));
@@ -84,9 +97,9 @@ const steps = {
       await page.getByRole("button", { name }).dblclick({ delay: 100 });
       await idle(page);
     }
-    await page.locator("#snapshots li").nth(1).waitFor();
+    await sees(page, "#snapshots li", "Most.");
     assert.equal((await stored(idOf(page))).version, version + 1);
-    assert.equal(await page.locator("#snapshots li").count(), 2);
+    assert.equal(await page.locator("#snapshots li").count(), 1);
   },
   async "a refused title and a text before Restore are kept"(page) {
     await rename(other, "From an old version");
@@ -146,6 +159,35 @@ const steps = {
     await holds(page, "#title", "Slowly");
     await link.detach();
   },
+  async "the text of a click is kept if typing overtakes the action"(page) {
+    const { arrived } = await holdAnswer(page, "**/draft");
+    await type(page.locator("#draft"), "Clicked.");
+    await click(page, "Take snapshot");
+    const answer = await arrived;
+    await type(page.locator("#draft"), "Slow.");
+    await answer.pass();
+    await sees(page, "#notice", "changed since your click");
+    await holds(page, KEPT, "Clicked.");
+    await idle(page);
+  },
+  async "or if the snapshot got a later text"(page) {
+    await page.route("**/snapshots", (route) => route.request().method() === "POST" ? route.fulfill({ json: { text: "Later." } })
+      : route.continue());
+    await click(page, "Take snapshot");
+    await sees(page, "#notice", "the snapshot has the newer text");
+    await holds(page, KEPT, "Slow.");
+    await page.unrouteAll({ behavior: "wait" });
+  },
+  async "the address chooses the proposal, and a title needs more than blanks"(page) {
+    const address = page.url();
+    await page.goto(`${process.env.EXAMPLE_URL}#fridays`);
+    await holds(page, "#title", "No meetings on Fridays");
+    await page.goto(address);
+    await holds(page, "#title", "Slowly");
+    await rename(page, " \u00a0");
+    await sees(page, "#notice", "not only blanks");
+    await holds(page, "#title", "Slowly");
+  },
   async "the text of a proposal that another tab has deleted is kept"(page) {
     await other.reload();
     await holds(other, "#title", "Slowly");
@@ -157,7 +199,7 @@ const steps = {
     await holds(page, KEPT, "Slow. Too late.");
     await picture(page, "deleted");
   },
-  async "without PostgreSQL, autosaves go on and each action stays with its proposal"(page) {
+  async "without PostgreSQL, autosaves go on and each action stays with its proposal"(page, visit) {
     const ids = [];
     for (const title of ["First", "Second", "Third"]) {
       await add(page, title);
@@ -174,6 +216,10 @@ const steps = {
     process.kill(Number(process.env.POSTGRES_PID), "SIGINT");
     while (existsSync(`/proc/${process.env.POSTGRES_PID}`)) await pause(50);
 
+    const waiting = await visit(page.url()); // Nobody touches this tab.
+    assert.notEqual(await waiting.getAttribute("#snapshots", "data-empty"), "There are none yet.");
+    await waiting.locator("#snapshots[data-empty^='They cannot']").waitFor();
+    await click(page, "Take snapshot");
     await click(page, "Publish");
     await save(page, "Typed after the click.");
     await append(other, " Late.");
@@ -198,6 +244,10 @@ const steps = {
     await holds(other, "#title", "Fourth");
     await open(page, "Third");
     await idle(page);
+    await holds(page, KEPT, "Text of Third.");
+    await sees(page, "#snapshots", "Text of Third.");
+    assert.equal(await page.locator("#snapshots li").count(), 1);
+    await sees(waiting, "#snapshots", "Text of Third.");
     const now = await Promise.all(ids.map(stored));
     assert.deepEqual(now.map(({ title, published }) => [title, published]),
       [["First", "Text of First."], ["Second, renamed", "Text of Second."], ["Third", undefined]]);

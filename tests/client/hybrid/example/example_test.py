@@ -138,6 +138,7 @@ class ServiceTest(unittest.TestCase):
                 (400, "version", (*publish, {"version": 2**64 - 1, **ANY}), {}),
                 (400, "version", (*publish, {"version": 1.5, **ANY}), {}),
                 (400, "title", ("POST", "proposals", {"title": ""}), {}),
+                (400, "blanks", ("POST", "proposals", {"title": " \t"}), {}),
                 (400, "JSON", (*draft, "[" * 100000), {}),
                 (400, "draft", (*draft, {"draft": 7}), {}),
                 (400, "zero", (*draft, {"draft": "a\0b"}), {}),
@@ -150,7 +151,10 @@ class ServiceTest(unittest.TestCase):
                 (409, "changed", (*draft, {"draft": "x", "draft_tag": "old"}), {}),
                 (404, "proposal", ("GET", "proposals/none"), {}),
                 (404, "proposal", ("PUT", "proposals/none/draft", {"draft": "x", **ANY}), {}),
-                (404, "proposal", ("POST", "proposals/none/snapshots"), {}),
+                (404, "proposal", ("POST", "proposals/none/snapshots", {"draft_tag": "old"}), {}),
+                (400, "draft_tag", ("POST", "proposals/bikes/snapshots"), {}),
+                (409, "changed", ("POST", "proposals/bikes/snapshots", {"draft_tag": "old"}), {}),
+                (400, "draft_tag", ("DELETE", "proposals/bikes", {"version": 99}), {}),
                 (404, "route", ("GET", "../../pair.toml"), {})]:
             with self.subTest(str(arguments)[:80]):
                 answer = self.service.call(*arguments, **options)
@@ -195,8 +199,9 @@ class ServiceTest(unittest.TestCase):
         seen = twice("lost", "POST", "proposals", {"title": "a"})
         seen = twice("lost1", "PATCH", "proposals/ada.lost", {"title": "b", **seen})
         seen = twice("lost2", "POST", "proposals/ada.lost/publish", {**seen, **ANY})
-        twice("lost3", "POST", "proposals/ada.lost/snapshots")
-        twice("lost4", "DELETE", "proposals/ada.lost", seen)
+        shown = {"draft_tag": self.service.do("GET", "proposals/ada.lost")["proposal"]["draft_tag"]}
+        twice("lost3", "POST", "proposals/ada.lost/snapshots", shown)
+        twice("lost4", "DELETE", "proposals/ada.lost", {**seen, **shown})
         self.assertEqual(stack.sql("SELECT action FROM audit WHERE proposal = 'ada.lost' ORDER BY number").split(),
                          ["added", "renamed", "published", "deleted"])
 

@@ -57,7 +57,7 @@ class Editor:
 
     def snapshot(self):
         self.snapshots.append(self.expected["draft"])
-        self.test.assertEqual(self.do("POST", f"{self.path}/snapshots")["number"], len(self.snapshots))
+        self.test.assertEqual(self.do("POST", f"{self.path}/snapshots", {"draft_tag": self.tag})["number"], len(self.snapshots))
 
     def fetch(self):
         proposal = self.do("GET", self.path)["proposal"]
