@@ -28,7 +28,9 @@ add_test(NAME node_console
          COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/console/console_test.py Console)
 add_test(NAME node_console_work
          COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/console/console_test.py DailyWork)
-set_tests_properties(node_console node_console_work PROPERTIES TIMEOUT 1800 LABELS "slow;rocksdb"
+add_test(NAME node_console_tls_s3
+         COMMAND ${FASTPATH_DEBIAN_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/console/console_test.py TlsAndS3)
+set_tests_properties(node_console node_console_work node_console_tls_s3 PROPERTIES TIMEOUT 1800 LABELS "slow;rocksdb"
                      ENVIRONMENT "FASTPATH_BIN=$<TARGET_FILE_DIR:fastpathd>")
 set_tests_properties(node_console node_console_work PROPERTIES COST 100) # Too long for the end of the run.
 
@@ -55,5 +57,6 @@ if(NOT FASTPATH_SANITIZE)
   set_property(TEST node_dev APPEND PROPERTY ENVIRONMENT "FASTPATH_SHIFTED_CLOCK=$<TARGET_FILE:release_shifted_clock>")
 endif()
 
-fastpath_needs(node_console node_console_work PACKAGES javascript browser)
+fastpath_needs(node_console node_console_work node_console_tls_s3 PACKAGES javascript browser)
+fastpath_needs(node_console_tls_s3 PACKAGES seaweedfs)
 fastpath_needs(node_dev PACKAGES system)

@@ -1,5 +1,6 @@
 #include "node/gateway/console/describe_attention.h"
 
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <string>
@@ -41,7 +42,18 @@ void WriteOwed(const attention::OwedTable& owed, model::JsonWriter& json) {
   json.EndObject();
 }
 
-void WritePair(const attention::Pair& pair, model::JsonWriter& json) {
+// A table that is written behind is listed also if no daemon reports its backlog.
+void WriteUnreported(const attention::Pair& pair, const api::Map& map, model::JsonWriter& json) {
+  for (const api::Table& table : map.tables()) {
+    if (table.has_write_behind() &&
+        std::ranges::count(pair.mappings, table.name(), &attention::PairedMapping::table) > 0 &&
+        std::ranges::count(pair.owed, table.name(), &attention::OwedTable::table) == 0) {
+      json.BeginObject().Name("table").String(table.name()).EndObject();
+    }
+  }
+}
+
+void WritePair(const attention::Pair& pair, const api::Map& map, model::JsonWriter& json) {
   json.BeginObject().Name("name").String(pair.name).Name("holder").String(pair.holder);
   json.Name("doubt").String(pair.doubt).Name("readOnly").String(pair.read_only);
   WriteAmount("reportedAt", pair.reported_s, json);
@@ -55,6 +67,7 @@ void WritePair(const attention::Pair& pair, model::JsonWriter& json) {
   for (const attention::PairedMapping& mapping : pair.mappings) WriteMapping(mapping, json);
   json.EndArray().Name("owed").BeginArray();
   for (const attention::OwedTable& owed : pair.owed) WriteOwed(owed, json);
+  WriteUnreported(pair, map, json);
   json.EndArray().EndObject();
 }
 
@@ -63,7 +76,7 @@ std::string AttentionAsJson(const attention::Evidence& evidence) {
   attention::WriteFindings(attention::FindingsOf(evidence), json.BeginObject().Name("findings"));
   const attention::Pairs pairs = attention::PairsOf(evidence);
   json.Name("pairs").BeginArray();
-  for (const attention::Pair& pair : pairs.all) WritePair(pair, json);
+  for (const attention::Pair& pair : pairs.all) WritePair(pair, evidence.map, json);
   json.EndArray().Name("sql").BeginArray();
   for (const attention::TableInSql& copy : pairs.sql) {
     json.BeginObject().Name("table").String(copy.table).Name("state").String(copy.state);

@@ -36,6 +36,7 @@ struct Survey {
   std::map<uint32_t, api::StatusResult> statuses;
   std::map<uint32_t, api::HotResult> loads;
   std::set<uint32_t> foreign;  // A node of another cluster answers at their addresses.
+  bool reads_all = false;      // The nodes hide no hot key from the caller.
   int unanswered = 0;
 };
 
@@ -205,6 +206,7 @@ std::string SurveyAsJson(Survey& survey) {
   partition::KeepLinksBetweenAnsweringNodes(survey.map, survey.statuses);
   JsonWriter json;
   json.BeginObject().Name("id").String(absl::BytesToHexString(survey.map.cluster_id()));
+  json.Name("readsAll").Bool(survey.reads_all);
   WriteRisks(survey, json);
   WriteRegions(survey, json);
   json.Name("nodes").BeginArray();
@@ -257,6 +259,7 @@ void AskEveryNode(const std::shared_ptr<Survey>& survey, Core& core) {
 
 absl::Status DescribeCluster(Call& call) {
   auto survey = std::make_shared<Survey>();
+  survey->reads_all = call.sender.caller.permit.May(auth::Right::kRead, "*");
   survey->end = call.TakeEnd();
   api::Request request;
   request.mutable_map();

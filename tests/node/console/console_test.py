@@ -1,12 +1,14 @@
 """The console: its page in Chromium (the files *.test.js), and its port without a browser."""
 
 import contextlib
+import http.client
 import json
 import os
 import pathlib
 import shutil
 import signal
 import socket
+import ssl
 import subprocess
 import sys
 import unittest
@@ -14,10 +16,11 @@ import unittest
 import boto3
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.append(str(HERE.parents[1] / "support"))
+sys.path += [str(HERE.parents[1] / "support"), str(HERE.parents[1] / "gateway/python")]
 import npm  # noqa: E402
-from node import ROOT, Node, eventually, folder  # noqa: E402
+from node import ROOT, TIMEOUT_S, Node, eventually, folder  # noqa: E402
 from regions import Regions  # noqa: E402
+from s3_server import s3_section, s3_server  # noqa: E402
 
 BIN = pathlib.Path(os.environ["FASTPATH_BIN"]).resolve()
 PACKAGES = pathlib.Path("console_javascript").resolve()
@@ -45,12 +48,21 @@ def back_up_a_deleted_table(node, key):
     db.close()
 
 
+class TlsNode(Node):
+    def ask(self, path):
+        trust = ssl.create_default_context(cafile=self.variables["FASTPATH_TLS_CA"])
+        with contextlib.closing(http.client.HTTPSConnection(self.address("http"), timeout=TIMEOUT_S, context=trust)) as connection:
+            connection.request("GET", path)
+            answer = connection.getresponse()
+            return answer.status, answer.read().decode()
+
+
 class WithNodes(unittest.TestCase):
     def setUp(self):
         self.folder = self.enterContext(folder())
 
-    def start(self, name, *arguments):
-        node = Node(BIN, self.folder / name, "--memory-share=1/8", *arguments)
+    def start(self, name, *arguments, kind=Node, **variables):
+        node = kind(BIN, self.folder / name, "--memory-share=1/8", *arguments, **variables)
         self.addCleanup(node.end, signal.SIGKILL)
         return node
 
@@ -59,6 +71,10 @@ class WithNodes(unittest.TestCase):
         key.touch(0o600)
         key.write_bytes(subprocess.check_output([BIN / "fastpath", "key", "generate"]))
         return key
+
+    def tls_flags(self):
+        subprocess.run([ROOT / "cluster/make-certs", self.folder, "node", "node"], check=True, capture_output=True)
+        return ["--tls-ca", self.folder / "ca.crt", "--tls-cert", self.folder / "node.crt", "--tls-key", self.folder / "node.key"]
 
     def backup_flags(self):
         (self.folder / "node.toml").write_text("[backup]\narchive_interval_ms = 200\n")
@@ -98,6 +114,29 @@ class DailyWork(WithNodes):
         self.assertEqual(call(node, body=" " * 70000 + "{}")[0], 200)
 
 
+class TlsAndS3(WithNodes):
+    @npm.needs_chromium
+    def test_three_nodes_with_tls_back_up_to_s3(self):
+        os.environ["AWS_EC2_METADATA_DISABLED"] = "true"
+        s3 = s3_server()
+        install()
+        own = PACKAGES / "tls_s3"  # Another suite may be copying or reading the driver.
+        shutil.copytree(HERE / "work", own / "work", dirs_exist_ok=True)
+        for file in (HERE / "tls_s3.test.js", PACKAGES / "axe.js", PACKAGES / "person.js"):
+            shutil.copy(file, own)
+        bucket, key, trust = s3.new_bucket(), self.admin_key(), {"FASTPATH_TLS_CA": str(self.folder / "ca.crt")}
+        (self.folder / "node.toml").write_text(f'[backup]\nfolder = "s3://{bucket}/site"\n{s3_section(s3.url, self.folder)}')
+        flags = ["--admin-key-file", key, "--require-keys", "--require-tls", *self.tls_flags(), "--config", self.folder / "node.toml"]
+        first = self.start("1", "--groups=1", *flags, kind=TlsNode, **trust)
+        others = [self.start(name, f"--seed={first.address('peer')}", *flags, kind=TlsNode, **trust) for name in "23"]
+        first.fastpath("--key-file", key, "--timeout", str(TIMEOUT_S), "cluster", "wait", "--nodes", "3")
+        subprocess.run(["node", own / "tls_s3.test.js"], check=True, env={
+            **os.environ, **trust, "FASTPATH_BIN": BIN, "FASTPATH_ENDPOINTS": first.endpoint, "FASTPATH_KEY_FILE": key,
+            "CHROMIUM": shutil.which("chromium"), "CONSOLE": first.address("http"), "OTHER_CONSOLE": others[0].address("http"),
+            "OTHER_PID": str(others[0].process.pid)})
+        self.assertEqual(len({name.split("/")[2] for name in s3.keys(bucket, "site/backups/") if "/tables/" in name}), 1)
+
+
 class Console(WithNodes):
     @npm.needs_chromium
     def test_the_page(self):
@@ -105,10 +144,7 @@ class Console(WithNodes):
         for file in (HERE / "page.test.js", ROOT / "node/gateway/console/page/sha256.js"):
             shutil.copy(file, PACKAGES)
         key = self.admin_key()
-        subprocess.run([ROOT / "cluster/make-certs", self.folder, "node", "node"], check=True, capture_output=True)
-        flags = ["--admin-key-file", key, "--require-keys", "--tls-mode=accept", "--tls-ca", self.folder / "ca.crt",
-                 *self.backup_flags(),
-                 "--tls-cert", self.folder / "node.crt", "--tls-key", self.folder / "node.key"]
+        flags = ["--admin-key-file", key, "--require-keys", "--tls-mode=accept", *self.tls_flags(), *self.backup_flags()]
         first = self.start("1", "--groups=16", "--zone=rack-1", *flags)
         others = [self.start(name, f"--zone=rack-{name}", f"--seed=127.0.0.1:{first.port + 1}", *flags) for name in "23"]
         self.assertIn("MissingAuthenticationToken", call(first)[1])

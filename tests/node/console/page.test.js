@@ -179,6 +179,7 @@ const steps = {
     fastpath("--typed import sessions -", lines(FASTPATH_PICTURES ? 2000 : 100, () => item));
     await follow("Hot keys");
     await sees("td", MARKUP);
+    assert.equal(await page.locator("footer").count(), 0);
     await picture("hot");
     await follow(MARKUP);
     await sees("th", MARKUP);
@@ -217,6 +218,7 @@ const steps = {
     await sees("tr", /^ordersada/);
     await sees("tr", /^orders\/by_stageshipped/);
     assert.deepEqual(new Set(await column(1)), new Set(["orders", "orders/by_stage"]));
+    await sees("footer", "only the keys that your access key may read");
   },
   async "the page works over TLS, and fits a phone"(key) {
     await page.setViewportSize({ width: 375, height: 700 });
@@ -244,6 +246,7 @@ const steps = {
     try {
       await sees("#age", /^These figures are [\d.]+ s old/);
       await sees("[aria-label=Cluster]", "Not known");
+      assert.equal(await page.locator(".badge.good, .heat a:not(.warn)").count(), 0);
       await picture("frozen");
     } finally {
       process.kill(FIRST, "SIGCONT");
@@ -255,14 +258,21 @@ const steps = {
     await follow("Groups");
     await sees("tr", /lacks a replica.*3: no answer/);
     fastpath("import sessions -", lines(60, (i) => ({ id: `late-${i}` })));
-    await sees("tr", /3: no answer.*\d entr(y|ies), [\d.]+ m?s/);
     await picture("groups");
+    await follow("Overview");
+    await sees("[aria-label=Nodes] tr", /^3no answer.*–––$/); // Its lag, uptime and version.
     process.kill(SECOND, "SIGKILL");
     await follow("Overview");
     await sees("[aria-label=Cluster]", "18 groups cannot take writes");
     await picture("unavailable");
+    await follow("Backups");
+    await sees("main", /waits for the cluster, where 18 groups cannot take writes|not available/);
+    await picture("backups-unavailable");
+    await follow("Overview");
+    await sees("[aria-label=Nodes] tr", /^1serving/);
     process.kill(FIRST, "SIGKILL");
     await sees("[aria-label=Cluster]", "Not known");
+    await sees("[aria-label=Nodes] tr", /^1was serving/);
     await follow("Tables");
     await sees("#problem", "does not answer");
   },

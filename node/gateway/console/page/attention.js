@@ -1,5 +1,5 @@
 // Shows what applications suffer from. The node judges that, as it does for `fastpath cluster status`.
-import { call } from "./api.js";
+import { call, nowMs } from "./api.js";
 import { badge, card, el, link, quiet, table } from "./dom.js";
 import { visible } from "./format.js";
 
@@ -11,15 +11,29 @@ const HELP = new Map([["pair", ["pair", "Pair"]], ["budget", ["settings", "Budge
   ["disk", ["groups", "Groups"]], ["refusals", ["slow", "Slow operations"]], ["mirror", ["items", "Table"]],
   ["consumer", ["settings", "Stream"]]]);
 
+const RECENT_ERROR_MS = 60000; // A daemon repeats an error more often while its cause lasts.
+const SEE_LOG = /look at the log$/;
+
+// A daemon reports its last errors for ever. This drops the old ones, and puts the stream's error where the daemon points to its log.
+/** @param {Attention} attention @returns {Attention} */
+function withRecentErrors({ findings, pairs: all, sql }) {
+  const pairs = all.map((pair) => ({ ...pair, errors: pair.errors.filter(({ at }) => nowMs() - 1000 * at < RECENT_ERROR_MS) }));
+  const explained = (finding) => {
+    const error = pairs.find(({ name }) => finding.subject === `pair ${name}`)?.errors.find(({ mapping }) => !mapping);
+    return error ? { ...finding, text: finding.text.replace(SEE_LOG, () => error.text) } : finding;
+  };
+  return { findings: findings.map(explained), pairs, sql };
+}
+
 /** @param {Error} error @returns {Attention} */
-export const unknownAttention = (error) => ({
+const unknownAttention = (error) => ({
   error, pairs: [], sql: [], findings: [{ kind: "", subject: "applications", text: error.message, known: false, tables: [] }],
 });
 
 // Only a refused key makes it fail.
 /** @returns {Promise<Attention>} */
 export const readAttention = () => call("DescribeAttention", {}, "FastpathConsole")
-  .catch((error) => error.badKey ? Promise.reject(error) : unknownAttention(error));
+  .then(withRecentErrors, (error) => error.badKey ? Promise.reject(error) : unknownAttention(error));
 
 /** @param {Attention} attention @param {string} name @returns {Finding[]} */
 export const findingsOf = ({ findings }, name) => findings.filter(({ tables }) => tables.includes(name));
@@ -45,12 +59,13 @@ export const attentionList = (findings) => findings.length === 0 ? []
     ["Trouble", ({ known, text }) => [!known && badge("warn", "not known"), visible(text)], "prose"], ["See", helpLink, "actions"],
   ], findings))];
 
-// It fills itself, so that the page does not wait for it.
+// It fills itself, so that the page does not wait for it. Its `load` fills it again.
 /** @param {string} name @returns {Element} */
 export function tableBanner(name) {
   const banner = el("div.problem.banner", { role: "status" });
-  readAttention().then((attention) => {
-    banner.append(...findingsOf(attention, name).map((finding) => el("p", sentenceOf(finding), " ", helpLink(finding))));
+  const load = () => readAttention().then((attention) => {
+    banner.replaceChildren(...findingsOf(attention, name).map((finding) => el("p", sentenceOf(finding), " ", helpLink(finding))));
   }, () => {}); // The page's next call finds the refused key too.
-  return banner;
+  load();
+  return Object.assign(banner, { load });
 }

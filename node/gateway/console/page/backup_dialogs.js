@@ -2,7 +2,7 @@
 import { call, nowMs } from "./api.js";
 import { ask, askByName } from "./dialog.js";
 import { el, listen, quiet } from "./dom.js";
-import { choice, textField } from "./fields.js";
+import { choice, resourceNameField, textField } from "./fields.js";
 import { duration, utc } from "./format.js";
 import { allNames } from "./tables.js";
 import { write } from "./write.js";
@@ -10,25 +10,13 @@ import { write } from "./write.js";
 /** @typedef {{ visit: object, load: () => Promise<void> }} Shown */
 
 const TIME = /^(\d{4}-\d\d-\d\d)[ T](\d\d:\d\d)(:\d\d)? ?(Z|UTC)?$/;
+const OUTSIDE_WINDOW = /.* is not between EarliestRestorableDateTime (.*)T(.*)Z and LatestRestorableDateTime (.*)T(.*)Z/;
 
 /** @param {Shown} shown @param {string} operation @param {object} parameters @param {string} notice @returns {Promise<void>} */
 async function begin({ visit, load }, operation, parameters, notice) {
   await write(operation, parameters);
   visit.tell(notice);
   visit.attempt(load);
-}
-
-// For the name of a table or backup. The gateway would refuse a wrong one in the words of DynamoDB's validation.
-/** @param {string} title @param {string} value @returns {HTMLElement} */
-function resourceNameField(title, value) {
-  const field = textField(title, value, { required: true });
-  const typed = field.read;
-  field.read = () => {
-    if (!/^[\w.-]*$/.test(typed())) throw new Error("A name can have only the letters A to Z, digits, and the signs _ - and . without spaces.");
-    if (typed().length < 3 || typed().length > 255) throw new Error("A name needs 3 to 255 characters.");
-    return typed();
-  };
-  return field;
 }
 
 /** @param {Shown} shown @returns {Promise<void>} */
@@ -84,7 +72,11 @@ function askToRestore(shown, table, parts, sourceOf) {
     "recovery or tags. Applications can use it once it is complete.");
   ask(shown.visit, { title: `Restore ${table}`, action: "Restore" }, [...parts, target, note], async () => {
     const [operation, source] = sourceOf();
-    await begin(shown, operation, { ...source, TargetTableName: target.read() }, `The restore into ${target.read()} has begun.`);
+    await begin(shown, operation, { ...source, TargetTableName: target.read() }, `The restore into ${target.read()} has begun.`)
+      .catch((error) => {
+        error.message = error.message.replace(OUTSIDE_WINDOW, "That time is outside the window. Choose a second from $1 $2 to $3 $4 UTC.");
+        throw error;
+      });
   });
 }
 

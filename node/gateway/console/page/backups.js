@@ -115,8 +115,8 @@ export async function backups({ from = 0, after = "" }, visit) {
   let [known, loads] = [undefined, 0];
   const load = async (all = true) => {
     const number = ++loads;
-    // The list of backups shows the same failure, and the next refresh reports any other.
-    const work = !all && known.lists.backups.error ? NO_WORK
+    // The list of backups shows the same failure, and the next refresh reports any other. Each refresh proves that the node answers.
+    const work = !all && known.lists.backups.error ? await call("ListTables", { Limit: 1 }).then(() => NO_WORK)
       : await readWork(sizes).catch((error) => all ? NO_WORK : Promise.reject(error));
     const keepsLists = !all && statesOf(work) === statesOf(known.work) && nowMs() - known.lists.atMs < LISTS_LAST_MS;
     const lists = keepsLists ? known.lists : await readLists(first, after);

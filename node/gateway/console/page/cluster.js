@@ -4,6 +4,7 @@ import { badge, card, el, link, quiet, sparkline, table } from "./dom.js";
 import { NONE, briefKey, briefTime, bytes, count, duration, plural, visible } from "./format.js";
 import { load } from "./rates.js";
 import { regionPage, regionSummary } from "./regions.js";
+import { outageOf } from "./survey.js";
 
 const OVERVIEW_ROWS = 5;
 const PAGE_ROWS = 100;
@@ -41,7 +42,7 @@ function verdict(cluster) {
   if (cluster.outdated) return ["warn", "Not known", "The figures below are from the last answer"];
   const having = (tone) => groups.filter((group) => group.tone === tone).length;
   const silent = nodes.filter((node) => !node.answers).length;
-  if (having("bad")) return ["bad", "Unavailable", `${plural(having("bad"), "group")} cannot take writes: see the runbook`];
+  if (outageOf(cluster)) return ["bad", "Unavailable", `${outageOf(cluster)}: see the runbook`];
   if (having("warn")) return ["warn", "Degraded", `A replica is missing or behind in ${plural(having("warn"), "group")}`];
   if (silent) return ["warn", "Degraded", `No answer from ${plural(silent, "node")}`];
   const troubles = warningsOf(cluster).length + findings.filter(({ known }) => known).length;
@@ -77,9 +78,9 @@ function nodeTable({ nodes, groups }) {
   ], nodes, "This node has not joined a cluster yet.");
 }
 
-function heatMap(groups) {
+function heatMap({ groups, outdated }) {
   const max = busiest(groups);
-  return el("div.heat", groups.map((group) => {
+  return el("div.heat", groups.map((group) => outdated ? { ...group, tone: "warn", state: "not known" } : group).map((group) => {
     const rate = group.reads === undefined ? "" : `, ${count(load(group))} requests a second`;
     const title = `Group ${groupName(group.id)}: ${group.state}${rate}`;
     const cell = link("groups", {}, { title, className: group.tone === "good" ? "" : group.tone }, groupName(group.id));
@@ -97,6 +98,8 @@ const keyTable = (keys, ...more) => table([
   ["Partition key", keyLink],
   ...RATES, ...more,
 ], keys, "None of the busiest keys of the last minutes is in a table that you may read.");
+
+const keyLimit = ({ readsAll }) => !readsAll && el("footer", quiet("This list has only the keys that your access key may read."));
 
 const slowTable = (slow, ...more) => table([
   ["Operation", (row) => row.operation.replace("_", " ")], ["Table", (row) => visible(row.table) || NONE], ...more,
@@ -122,11 +125,11 @@ export const overview = (cluster) => [
   ...warningList(warningsOf(cluster)),
   card("Nodes", quiet(`Cluster ${cluster.id.slice(0, 8)}`), nodeTable(cluster)),
   ...regionSummary(cluster),
-  card("Groups", quiet("Stronger colour, more requests"), heatMap(cluster.groups)),
+  card("Groups", quiet("Stronger colour, more requests"), heatMap(cluster)),
   ...splitList(cluster.splitNotes ?? []),
   card("Latency", quiet("Inside the nodes, with refusals, in the last one or two minutes"), latencyTable(cluster.latencies)),
   el("div.halves",
-    card("Hot keys", link("hot", {}, "Show all"), keyTable(cluster.keys.slice(0, OVERVIEW_ROWS))),
+    card("Hot keys", link("hot", {}, "Show all"), keyTable(cluster.keys.slice(0, OVERVIEW_ROWS)), keyLimit(cluster)),
     card("Slow operations", link("slow", {}, "Show all"), slowTable(cluster.slow.slice(0, OVERVIEW_ROWS)))),
 ];
 
@@ -149,9 +152,9 @@ export const regions = regionPage;
 const refusalList = ({ findings }) => attentionList(findings.filter(({ kind }) => kind === "budget" || kind === "refusals"));
 
 export const hot = (cluster) => [...refusalList(cluster), card("Hot keys", quiet("Requests of the last seconds, estimated from samples"),
-  keyTable(cluster.keys.slice(0, PAGE_ROWS), MEAN, ["Group", (row) => row.group, "number"], loadColumn(cluster.keys)))];
+  keyTable(cluster.keys.slice(0, PAGE_ROWS), MEAN, ["Group", (row) => row.group, "number"], loadColumn(cluster.keys)), keyLimit(cluster))];
 
 export const slow = (cluster) => [...refusalList(cluster), card("Slow operations", quiet("The latest that took a node 100 ms or more"),
   slowTable(cluster.slow.slice(0, PAGE_ROWS),
-    ["Outcome", (row) => badge(row.outcome === "OK" ? "good" : "warn", row.outcome.toLowerCase().replaceAll("_", " "))],
+    ["Outcome", (row) => badge(row.outcome === "OK" ? "plain" : "warn", row.outcome.toLowerCase().replaceAll("_", " "))],
     ["Node", (row) => row.node, "number"]))];

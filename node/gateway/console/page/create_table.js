@@ -1,14 +1,14 @@
 // The dialog that creates a table.
 import { ask } from "./dialog.js";
 import { el, quiet } from "./dom.js";
-import { fieldList, row, textField } from "./fields.js";
+import { fieldList, resourceNameField, row } from "./fields.js";
 import { attributeDefinitions, indexField, keyField, keySchema } from "./schema.js";
 import { write } from "./write.js";
 
 const INDEXES_LIMIT = 25;
 
 export function createTable(visit) {
-  const name = textField("Table name", "", { required: true });
+  const name = resourceNameField("Table name");
   const [partition, sort] = [keyField("Partition key", "HASH", true), keyField("Sort key", "RANGE", false)];
   const indexes = fieldList("index", () => indexField(partition), [], INDEXES_LIMIT);
   const parts = [name, row(partition, sort), indexes,

@@ -12,11 +12,14 @@ import { sameTable } from "./write.js";
 
 const PAGE_ITEMS = 96;
 
-// A check for the deletion of all items.
+/** @param {object} described @returns {void} */
+export function requireUnprotected({ DeletionProtectionEnabled }) {
+  if (DeletionProtectionEnabled) throw new Error("The table has deletion protection. Turn it off first.");
+}
+
+// A check for the deletion of a table, or of all its items.
 /** @param {object} described @returns {() => Promise<void>} */
-export const unprotected = (described) => async () => {
-  if ((await sameTable(described)()).DeletionProtectionEnabled) throw new Error("The table has deletion protection. Turn it off first.");
-};
+export const unprotected = (described) => () => sameTable(described)().then(requireUnprotected);
 
 // Stops once `progress` has left the page. A deletion may be repeated, so it needs no invocation id.
 async function deleteItems(described, progress) {

@@ -31,6 +31,19 @@ export function nameField(title, value, more) {
   return el("div.named", { input: field.input, read: field.read }, field, note);
 }
 
+// For the name of a table, index or backup. The gateway would refuse a wrong one in the words of DynamoDB's validation.
+/** @param {string} title @param {string} [value] @returns {HTMLElement} */
+export function resourceNameField(title, value) {
+  const field = textField(title, value, { required: true });
+  const typed = field.read;
+  field.read = () => {
+    if (!/^[\w.-]*$/.test(typed())) throw new Error(`${title} can have only the letters A to Z, digits, and the signs _ - and . without spaces.`);
+    if (typed().length < 3 || typed().length > 255) throw new Error(`${title} needs 3 to 255 characters.`);
+    return typed();
+  };
+  return field;
+}
+
 // For settings, which are small whole numbers. It reads as undefined while it is empty.
 export function countField(title, value, more = {}) {
   const input = el("input", { type: "number", min: 1, max: Number.MAX_SAFE_INTEGER, value: value > 0 ? value : "" }, more);

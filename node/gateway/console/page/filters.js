@@ -1,9 +1,12 @@
 // The tests of a search, and their expressions. Names and values go only into placeholders.
-import { visible } from "./format.js";
+import { quoted, visible } from "./format.js";
 
 /** @typedef {{ name: string, is: string, type: string, value: string, end: string }} Filter */
 
 const NUMBER = /^[+-]?(\d+\.?\d*|\.\d+)([eE][+-]?\d{1,2})?$/;
+const ANY_NUMBER = /^[+-]?(\d+\.?\d*|\.\d+)([eE][+-]?\d+)?$/; // The node judges its size.
+const BASE64 = /^([A-Za-z\d+/]{4})*([A-Za-z\d+/]{2}==|[A-Za-z\d+/]{3}=)?$/;
+const IN_QUOTES = /^(b64)?"(.*)"$/s;
 const NUMBER_DIGITS = 38;
 const STEP = /(?:^|\.)(?:"([^"]+)"|([^."[\]]+))|\[(\d{1,9})\]/gy;
 const WORDS = new Map([["true", { BOOL: true }], ["false", { BOOL: false }], ["null", { NULL: true }]]);
@@ -49,15 +52,20 @@ export function stepsOf(text) {
 /** @param {string} type @param {string} text @returns {object} */
 export function typedValue(type, text) {
   if (type === "NULL") return { NULL: true };
+  if (type === "N" && !ANY_NUMBER.test(text.trim())) throw new Error(`${quoted(text)} is not a number.`);
+  if (type === "B" && !BASE64.test(text.trim())) throw new Error(`${quoted(text)} is not a binary value in base64.`);
   if (type !== "BOOL") return { [type]: type === "S" ? text : text.trim() };
   if (text !== "true" && text !== "false") throw new Error("A boolean is true or false.");
   return { BOOL: text === "true" };
 }
 
+/** @param {string} text @returns {string} */
+export const withoutQuotes = (text) => text.replace(IN_QUOTES, "$2");
+
 // The values that a text may stand for. Double quotes and b64"..." name a type, as in the grid.
 /** @param {string} text @returns {object[]} */
 function readingsOf(text) {
-  const [, binary, inner] = /^(b64)?"(.*)"$/s.exec(text) ?? [];
+  const [, binary, inner] = IN_QUOTES.exec(text) ?? [];
   if (inner !== undefined) return [binary ? { B: inner } : { S: inner }];
   return [isNumber(text.trim()) && { N: text.trim() }, WORDS.get(text.trim()), { S: text }].filter(Boolean);
 }
@@ -70,21 +78,20 @@ function requireAscending({ name, type, value, end }) {
   throw new Error(`The bounds of ${visible(name)} are reversed: ${visible(value)} is above ${visible(end)}. Put the lower one first.`);
 }
 
-// Without a type, a filter has one pair [value, end] for each type that it could mean. An attribute meets the pair of its own type.
+// Without a type, a test of equality has one pair [value, end] for each type that it could mean. An attribute meets the pair of its
+// own type. A test of order has only one pair, since numbers and their texts have different orders.
 /** @param {Filter} filter @returns {object[][]} */
 export function operandsOf(filter) {
   const { is, type, value, end } = filter;
   if (!hasValue(is)) return [[]];
   if (is === "BETWEEN") requireAscending(filter);
   if (type) return [[typedValue(type, value), is === "BETWEEN" && typedValue(type, end)]];
-  const fits = (reading) => ["EQ", "NE", "CONTAINS", "NOT_CONTAINS"].includes(is) ||
-    (is === "BEGINS_WITH" ? ["S", "B"] : ["S", "B", "N"]).includes(typeOf(reading));
-  const values = readingsOf(value).filter(fits);
-  if (is !== "BETWEEN") return values.map((each) => [each]);
-  const ascends = ([low, high]) => high && (low.N ? Number(low.N) <= Number(high.N) : low.B || low.S <= high.S);
-  const ranges = values.map((low) => [low, readingsOf(end).find((high) => typeOf(high) === typeOf(low))]).filter(ascends);
-  if (ranges.length === 0) throw new Error("The first value of \"between\" must be the lower one, and both need the same type.");
-  return ranges;
+  if (["EQ", "NE", "CONTAINS", "NOT_CONTAINS"].includes(is)) return readingsOf(value).map((each) => [each]);
+  const values = readingsOf(value).filter((each) => (is === "BEGINS_WITH" ? ["S", "B"] : ["S", "B", "N"]).includes(typeOf(each)));
+  if (is !== "BETWEEN") return [[values[0]]];
+  const range = values.map((low) => [low, readingsOf(end).find((high) => typeOf(high) === typeOf(low))]).find(([, high]) => high);
+  if (!range || range[0].S > range[1].S) throw new Error('The first value of "between" must be the lower one, and both need the same type.');
+  return [range];
 }
 
 // Collects the placeholders of a request's expressions.

@@ -21,16 +21,22 @@ export const visible = (text) => text.replace(HIDDEN, (found) =>
 
 export const quoted = (text) => visible(JSON.stringify(text));
 
+export const MARK = /^fastpath:(B|SS|NS|BS|M)$/;
+export const hasMarkName = (map) => Object.keys(map).some((name) => MARK.test(name));
+
+const block = ([open, close], indent, lines) =>
+  lines.length ? `${open}\n${indent}  ${lines.join(`,\n${indent}  `)}\n${indent}${close}` : open + close;
+
+export const plainItem = (item, indent = "") =>
+  block("{}", indent, Object.entries(item).map(([name, part]) => `${quoted(name)}: ${plain(part, `${indent}  `)}`));
+
 // A value in the notation of parse.js, which loses nothing.
 export function plain(value, indent = "") {
   const [[type, content]] = Object.entries(value);
-  const inner = `${indent}  `;
-  const block = ([open, close], lines) =>
-    lines.length ? `${open}\n${inner}${lines.join(`,\n${inner}`)}\n${indent}${close}` : open + close;
   switch (type) {
-    case "M": return block("{}", Object.entries(content).map(([name, part]) => `${quoted(name)}: ${plain(part, inner)}`));
-    case "L": return block("[]", content.map((part) => plain(part, inner)));
-    case "SS": case "NS": case "BS": return block(["<<", ">>"], content.map((member) => plain({ [type[0]]: member })));
+    case "M": return hasMarkName(content) ? `{"fastpath:M": ${plainItem(content, indent)}}` : plainItem(content, indent);
+    case "L": return block("[]", indent, content.map((part) => plain(part, `${indent}  `)));
+    case "SS": case "NS": case "BS": return block(["<<", ">>"], indent, content.map((member) => plain({ [type[0]]: member })));
     case "S": return quoted(content);
     case "B": return `b64"${content}"`;
     case "NULL": return "null";

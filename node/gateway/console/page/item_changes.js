@@ -4,6 +4,8 @@
 // attributes that it changes, each on the condition that it still has its old value. The legacy parameters are used,
 // because they take names as they are, and have no limit on an expression's text.
 import { call } from "./api.js";
+import { visible } from "./format.js";
+import { TYPE_NAMES, keysOf } from "./schema.js";
 import { sameTable, write } from "./write.js";
 
 const TESTED_LIMIT = 149; // A condition tests 150 attributes, and one of them proves that the item exists.
@@ -53,19 +55,30 @@ export function putNew(place, Item, check) {
     .then(() => true, (error) => conditionFailed(error) ? false : Promise.reject(error));
 }
 
-export async function addItem(place, item) {
-  if (!await putNew(place, item, sameTable(place))) throw new Error("An item with this key exists already. It was left as it is.");
+/** @param {object} described @param {object} item @returns {void} */
+function requireKeys(described, item) {
+  const wrong = keysOf(described).find(({ name, type }) => !attribute(item, name)?.[type]);
+  if (wrong) throw new Error(`The key ${visible(wrong.name)} needs a ${TYPE_NAMES[wrong.type]} value${wrong.type === "N" ? "" : " that is not empty"}.`);
 }
 
-// With `besideOthers`, changes of other attributes are no conflict. They stay in any case.
+export async function addItem(place, item) {
+  const check = async () => requireKeys(await sameTable(place)(), item);
+  if (!await putNew(place, item, check)) throw new Error("An item with this key exists already. It was left as it is.");
+}
+
+// With `besideOthers`, changes of other attributes are no conflict. They stay in any case. Returns the whole item before and
+// after the edit, with those changes.
 export async function editItem(place, before, after, besideOthers) {
   const names = changedNames(before, after);
   if (names.length > TESTED_LIMIT) {
     throw new Error(`One save can safely change ${TESTED_LIMIT} attributes, and this one changes ${names.length}. Nothing was saved.`);
   }
   const AttributeUpdates = byName(names, (name) => attribute(after, name) ? { Value: after[name] } : { Action: "DELETE" });
-  await write("UpdateItem", { ...keyOf(place, before), AttributeUpdates, Expected: expected(place, before, names) },
-    (repeated) => repeated || besideOthers || requireUnchanged(place, before), place.intent).catch(conflictOf(place, before));
+  const check = (repeated) => sameTable(place)().then(() => repeated || besideOthers || requireUnchanged(place, before));
+  const update = { ...keyOf(place, before), AttributeUpdates, Expected: expected(place, before, names), ReturnValues: "ALL_OLD" };
+  const { Attributes: old } = await write("UpdateItem", update, check, place.intent).catch(conflictOf(place, before));
+  const now = (name) => attribute(names.includes(name) ? after : old, name);
+  return { before: old, after: byName([...Object.keys(old), ...names].filter(now), now) };
 }
 
 // Returns the item that was deleted. It has more attributes than `item` if they came between the check and the deletion.
@@ -75,7 +88,8 @@ export async function deleteItem(place, item) {
     throw new Error(`This item has more than ${TESTED_LIMIT} attributes besides its key, so no condition can prove it unchanged. ` +
       "It was not deleted. PartiQL's DELETE removes it without that proof.");
   }
+  const check = (repeated) => sameTable(place)().then(() => requireUnchanged(place, item, { mayBeGone: repeated }));
   const answer = await write("DeleteItem", { ...keyOf(place, item), Expected: expected(place, item, names), ReturnValues: "ALL_OLD" },
-    (repeated) => requireUnchanged(place, item, { mayBeGone: repeated }), place.intent).catch(conflictOf(place, item));
+    check, place.intent).catch(conflictOf(place, item));
   return answer.Attributes;
 }

@@ -1,10 +1,10 @@
-// The dialog that shows, adds, edits and deletes one item. `table` is { TableName, TableId, keyNames, ttl, described, changed },
+// The dialog that shows, adds, edits and deletes one item. `table` is { TableName, TableId, keyNames, expiry, described, changed },
 // and the last is called after each change.
-import { nowMs } from "./api.js";
 import { ask, openDialog } from "./dialog.js";
 import { button, el, facts, listen, quiet } from "./dom.js";
+import { noteOfExpiry } from "./expiry.js";
 import { check } from "./fields.js";
-import { brief, briefKey, plain, typed, visible } from "./format.js";
+import { brief, briefKey, plainItem, typed, visible } from "./format.js";
 import { Conflict, addItem, attribute, changedNames, deleteItem, editItem, readItem } from "./item_changes.js";
 import { looksTyped, parseItem } from "./parse.js";
 import { keepChange, whyIrreversible } from "./undo.js";
@@ -14,16 +14,6 @@ const CHANGES_SHOWN = 8;
 const NOTATION = 'JSON, with sets as <<1, 2>> and binary values as b64"AP8=". Numbers keep every digit. Ctrl+Enter saves.';
 const NEW_KEY = "The key has changed, so this adds a second item. The original stays until you delete it.";
 
-const FIVE_YEARS_S = 5 * 365 * 86400;
-const YEAR_5000_S = 1e11;
-
-/** @param {string} name @param {object} value @returns {string | false} */
-function noteOfExpiry(name, value) {
-  const [seconds, nowS] = [Number(value.N), nowMs() / 1000];
-  if (seconds > nowS - FIVE_YEARS_S && seconds <= nowS) return `${visible(name)} is in the past, so the item expires at once.`;
-  return !(seconds > nowS && seconds < YEAR_5000_S) && `${visible(name)} is no time in seconds since 1970, so the item never expires.`;
-}
-
 // The item as text, in either notation.
 function itemText() {
   const area = el("textarea", { ariaLabel: "Attributes", rows: 18, spellcheck: false, autofocus: true });
@@ -31,7 +21,7 @@ function itemText() {
   let shownWithTypes = false;
   const read = () => parseItem(area.value, shownWithTypes);
   const show = (item) => {
-    area.value = shownWithTypes ? typed(item) : plain({ M: item });
+    area.value = shownWithTypes ? typed(item) : plainItem(item);
     area.setSelectionRange(0, 0);
   };
   const readOrPoint = () => {
@@ -109,10 +99,10 @@ class Editor {
   /** @returns {string | false} */
   consequence() {
     if (!this.changes({})) return false;
-    const [item, { ttl, described }] = [this.text.read(), this.table];
+    const [item, { expiry, described }] = [this.text.read(), this.table];
     const why = this.original && !this.hasNewKey() && whyIrreversible(described, this.original, item);
     if (why) return `This edit cannot be undone. ${why}`;
-    return this.changes({}).includes(ttl) && Boolean(attribute(item, ttl)) && noteOfExpiry(ttl, item[ttl]);
+    return this.changes({}).includes(expiry.name) && Boolean(attribute(item, expiry.name)) && noteOfExpiry(expiry, item);
   }
 
   relabel() {
@@ -144,8 +134,8 @@ class Editor {
       return this.finish(this.original ? "Added a new item. The original is unchanged." : "Added the item.");
     }
     if (this.changes().length === 0) return this.finish("There was nothing to save.");
-    await editItem(this.table, this.original, item, besideOthers);
-    keepChange({ place: this.table, text: `Edited ${this.keyInWords()}.`, before: this.original, after: item });
+    const { before, after } = await editItem(this.table, this.original, item, besideOthers);
+    keepChange({ place: this.table, text: `Edited ${this.keyInWords()}.`, before, after });
     return this.finish("Saved the item.");
   }
 

@@ -30,7 +30,8 @@ async function gather(read, keyNames, start, goesOn) {
 
 // Returns the grid, and the number of attributes that it leaves out. A click on a row's first cell calls `open`.
 export function grid(items, keyNames, open, whenEmpty) {
-  const names = [...new Set([...keyNames, ...items.flatMap(Object.keys).sort()])];
+  const present = new Set(items.flatMap(Object.keys).sort());
+  const names = [...new Set([...keyNames.filter((name) => present.has(name)), ...present])];
   if (items.length > 0 && names.length === 0) return [empty("No item of this page has any of the selected attributes."), 0];
   const text = (item, name) => attribute(item, name) ? (keyNames.includes(name) ? briefKey : brief)(item[name]) : "";
   const opener = (item, name) => button(text(item, name).trim() ? text(item, name) : NONE, () => open(item), ".link");
@@ -43,8 +44,9 @@ const summaryOf = (number, { items, examined }, hidden) => `Page ${number}: ${pl
   (hidden > 0 ? `. Open an item for ${plural(hidden, "more attribute")}` : "");
 
 // `read(start, limit)` returns { items, examined, next }. The element's `load` reads the present page, at first page 1. It returns
-// once that page is shown, or its progress. `date` gets the time at which each shown page was asked for.
-export function itemPages(visit, read, keyNames, open, date = () => {}) {
+// once that page is shown, or its progress. `date` gets the time at which each shown page was asked for. With `cuts`, an item's
+// keys can serve as `start`.
+export function itemPages(visit, read, { keyNames, cuts, open, date }) {
   const [cells, status] = [el("div"), el("span.quiet", { role: "status" })];
   let shown = { starts: [] }; // `starts` has the place at which each page after the first began.
   let running;
@@ -60,7 +62,7 @@ export function itemPages(visit, read, keyNames, open, date = () => {}) {
   };
   const search = async (starts, onProgress) => {
     const turn = running = { began: nowMs() };
-    const page = await gather(read, keyNames, starts.at(-1), ({ items, examined }) => {
+    const page = await gather(read, cuts ? keyNames : [], starts.at(-1), ({ items, examined }) => {
       if (turn === running && nowMs() - turn.began >= QUIET_MS) {
         [status.textContent, stop.hidden] = [tallyInWords({ found: items.length, examined }), false];
         onProgress();

@@ -1,18 +1,20 @@
 // The browser of items: scans a table or index, or queries it by key. The search is in the page's address.
-import { call } from "./api.js";
+import { call, nowMs } from "./api.js";
 import { tableBanner } from "./attention.js";
 import { button, card, el, quiet } from "./dom.js";
+import { readExpiry } from "./expiry.js";
 import { bytes, plural } from "./format.js";
 import { newItem, openItem } from "./item_editor.js";
 import { itemPages } from "./item_pages.js";
 import { countMatches, deleteMatches, downloadMatches } from "./matches.js";
 import { keysOf } from "./schema.js";
-import { reader } from "./search.js";
+import { reader, withKeyConditions } from "./search.js";
 import { searchForm } from "./search_form.js";
 import { notesOf } from "./search_notes.js";
 import { tablePage } from "./table_page.js";
 import { undoList } from "./undo.js";
 import { upload } from "./upload.js";
+import { sameTable } from "./write.js";
 
 // A deletion requires that the user has seen its items.
 /** @param {import("./matches.js").Scope} scope @param {{ isEdited: () => boolean, search: () => object }} form @returns {Element} */
@@ -26,27 +28,38 @@ function matchButtons(scope, form) {
     button("Delete matches", opener(deleteMatches), ".bad"));
 }
 
-export async function items(search, visit) {
-  const TableName = search.table;
-  const [{ Table: described }, { TimeToLiveDescription: expiry }] =
-    await Promise.all([call("DescribeTable", { TableName }), call("DescribeTimeToLive", { TableName })]);
-  const ownKeys = keysOf(described);
-  const keyNames = [...keysOf(described, search.index), ...ownKeys].map((key) => key.name);
-  const size = quiet(`About ${plural(described.ItemCount, "item")}, ${bytes(described.TableSizeBytes)}`);
+const sizeInWords = ({ ItemCount, TableSizeBytes }) => `About ${plural(ItemCount, "item")}, ${bytes(TableSizeBytes)}`;
+
+export async function items(asked, visit) {
+  const TableName = asked.table;
+  const [{ Table: described }, expiry] = await Promise.all([call("DescribeTable", { TableName }), readExpiry(TableName)]);
+  const [search, ownKeys] = [withKeyConditions(described, asked), keysOf(described)];
+  const [size, notes, banner] = [quiet(sizeInWords(described)), el("div.notes", { role: "status" }), tableBanner(TableName)];
+  // The search itself reports any failure of its notes.
+  const load = () => Promise.all([visit.attempt(results.load),
+    notesOf(described, search).catch(() => []).then((all) => notes.replaceChildren(...all.map((note) => el("p", note))))]);
   const changed = () => {
-    size.remove();
-    visit.attempt(results.load);
+    size.textContent = "";
+    load();
   };
-  const table = {
-    TableName, TableId: described.TableId, keyNames: ownKeys.map((key) => key.name), ttl: expiry.AttributeName, described, changed,
-  };
-  const results = itemPages(visit, reader(described, search), keyNames, (item) => visit.attempt(() => openItem(visit, table, item)));
+  const table = { TableName, TableId: described.TableId, keyNames: ownKeys.map((key) => key.name), expiry, described, changed };
+  // It keeps the form, and the page of the results.
+  const refresh = () => visit.attempt(async () => {
+    [table.described, table.expiry] = await Promise.all([sameTable(table)(), readExpiry(TableName)]);
+    size.textContent = sizeInWords(table.described);
+    banner.load();
+    await load();
+  });
+  const results = itemPages(visit, reader(described, search), {
+    keyNames: [...keysOf(described, search.index), ...ownKeys].map((key) => key.name), cuts: true,
+    open: (item) => visit.attempt(() => openItem(visit, table, item)), date: (atMs) => visit.date(atMs, refresh),
+  });
   const blank = Object.fromEntries(ownKeys.map(({ name, type }) => [name, { [type]: type === "N" ? "0" : "" }]));
   const form = searchForm(described, search, visit.go);
-  // The search itself reports any failure.
-  const [notes] = await Promise.all([notesOf(described, search).catch(() => []), visit.attempt(results.load)]);
-  form.append(el("div.notes", { role: "status" }, notes.map((note) => el("p", note))),
-    matchButtons({ visit, table, described, search }, form));
+  visit.date(nowMs(), refresh);
+  await load();
+  form.append(notes, matchButtons({ visit, table, described, search }, form));
   const actions = [size, button("Upload", () => upload(visit, table)), button("Add item", () => newItem(visit, table, blank))];
-  return tablePage(TableName, "items", tableBanner(TableName), card("Items", actions, form, undoList(visit, table), results));
+  const undos = undoList(visit, table, (item, why) => newItem(visit, table, item, why));
+  return tablePage(TableName, "items", banner, card("Items", actions, form, undos, results));
 }

@@ -1,6 +1,7 @@
 // Counts the items that a change of a table would destroy or leave out. A large table is counted only in part.
 import { PLACE, nowMs } from "./api.js";
 import { el } from "./dom.js";
+import { OLDEST_EXPIRY_S } from "./expiry.js";
 import { typeOf } from "./filters.js";
 import { brief, count, plural, visible } from "./format.js";
 import { attribute } from "./item_changes.js";
@@ -9,7 +10,6 @@ import { reader } from "./search.js";
 import { eachPage } from "./walk.js";
 
 const PATIENCE_MS = 5000;
-const OLDEST_EXPIRY_S = 5 * 365 * 86400; // An older time is ignored.
 const SAMPLE_ITEMS = 100;
 
 // The quotes keep a name with a dot from being a path, which no TTL or key is.

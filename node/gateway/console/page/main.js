@@ -1,20 +1,21 @@
 // Signs in, and shows the page that the address names: #PAGE?PARAMETERS.
-import { DOUBT_MS, ageNote } from "./age.js";
+import { DOUBT_MS, ageNote, withdrawHealth } from "./age.js";
 import { PLACE, connect, mustSignIn, nowMs, session, signIn, signOut } from "./api.js";
 import { backups } from "./backups.js";
 import * as clusterPages from "./cluster.js";
 import { hasUnsavedText } from "./dialog.js";
-import { byId, el, empty, listen, markFocus, update } from "./dom.js";
+import { button, byId, el, empty, link, listen, markFocus, update } from "./dom.js";
 import { items } from "./items.js";
 import { pair } from "./pair.js";
 import { partiql } from "./partiql.js";
 import { settings } from "./settings.js";
 import { askForKey, confirmSignOut } from "./sign_out.js";
-import { survey } from "./survey.js";
+import { outageOf, survey } from "./survey.js";
 import { tables } from "./tables.js";
-import { forgetChanges, keepsDeletions } from "./undo.js";
+import { forgetChanges, keepsChanges } from "./undo.js";
 
 const REFRESH_MS = 2000;
+const SLOW_MS = 3000;
 const NOTICE_MS = 6000;
 const KEY_REFUSED = "This access key was not accepted. It is wrong, has expired or was revoked. Behind a proxy, check also that the " +
   "node gets the header Host unchanged.";
@@ -62,7 +63,7 @@ function beginVisit() {
   const fail = (error) => {
     if (!current()) return;
     if (!error.badKey) complain(error.message);
-    else if (keepsDeletions() || hasUnsavedText()) askForKey(visit, KEY_REFUSED, resume, () => leave(KEY_REFUSED));
+    else if (keepsChanges() || hasUnsavedText()) askForKey(visit, KEY_REFUSED, resume, () => leave(KEY_REFUSED));
     else leave(KEY_REFUSED);
   };
   const attempt = (work) => {
@@ -71,22 +72,33 @@ function beginVisit() {
   };
   // Says when the page's figures were asked for. Without a time it has none.
   const date = (atMs, refresh) => current() && byId("age").replaceChildren(...atMs ? [ageNote(atMs, refresh)] : []);
-  // Repeats `work` while the page is seen. Its failure is shown until it succeeds.
-  const repeat = (work, complaint) => setTimeout(async () => {
-    if (!current()) return;
-    const failure = !document.hidden && await work().then(() => null, (error) => error);
-    if (failure) fail(failure);
-    else if (current() && complaint === byId("problem").textContent) complain("");
-    repeat(work, failure?.message);
-  }, REFRESH_MS);
-  const visit = { current, fail, attempt, go, tell, complain, date, repeat };
+  const visit = { current, fail, attempt, go, tell, complain, date, repeat: (work) => repeat(work, visit, nowMs()) };
   return visit;
+}
+
+// Repeats `work` while the page is seen. Its failure is shown until it succeeds. `atMs` is the time of its last success.
+function repeat(work, visit, atMs, complaint) {
+  const doubt = () => visit.current() && withdrawHealth(view);
+  const doubting = setTimeout(doubt, atMs + DOUBT_MS - nowMs());
+  setTimeout(async () => {
+    if (!visit.current()) return;
+    const [seen, askedMs] = [!document.hidden, nowMs()];
+    const failure = seen && await work().then(() => null, (error) => error);
+    clearTimeout(doubting);
+    if (failure) {
+      doubt();
+      visit.fail(failure);
+    } else if (visit.current() && complaint === byId("problem").textContent) {
+      complain("");
+    }
+    repeat(work, visit, seen && !failure ? askedMs : atMs, failure?.message);
+  }, REFRESH_MS);
 }
 
 // `shown` is the last survey.
 async function watch(render, visit, shown) {
   if (!visit.current()) return;
-  const doubt = () => shown && visit.current() && update(view, el("div", render({ ...shown, outdated: true })));
+  const doubt = () => shown && visit.current() && update(view, withdrawHealth(el("div", render({ ...shown, outdated: true }))));
   const doubting = shown && setTimeout(doubt, shown.atMs + DOUBT_MS - nowMs());
   try {
     const cluster = !document.hidden && await survey();
@@ -119,6 +131,21 @@ function nameThePage(page, table) {
   Object.assign(byId("heading"), { textContent: name, hidden: mustSignIn() || Boolean(table) }); // A table's page has its own.
 }
 
+// Without a majority, calls fail only at their deadlines. The nodes tell the reason much earlier.
+async function explainWait(visit) {
+  const outage = await survey().then(outageOf, () => "");
+  if (!outage || !visit.current() || view.firstChild) return;
+  view.append(el("p.empty.bad", { role: "status" }, `This page waits for the cluster, where ${outage}. `, link("overview", {}, "See the overview")));
+}
+
+// Each page gives the date of its own figures.
+async function load(read, visit) {
+  const slow = setTimeout(() => visit.current() && explainWait(visit), SLOW_MS);
+  const content = await visit.attempt(read);
+  clearTimeout(slow);
+  if (visit.current()) view.replaceChildren(content ?? el("p.empty", button("Try again", show)));
+}
+
 function show() {
   const visit = beginVisit();
   const [asked, query] = location.hash.slice(1).split("?");
@@ -140,13 +167,7 @@ function show() {
   visit.date();
   if (mustSignIn()) return form.key.focus();
   if (!DATA_PAGES.has(page)) return watch(clusterPages[page], visit);
-  visit.date(nowMs(), show); // A page that reads again gives a new date.
-  visit.attempt(async () => {
-    const content = await DATA_PAGES.get(page)(parameters, visit);
-    if (!visit.current()) return;
-    view.replaceChildren(content);
-    refocus();
-  });
+  return load(() => DATA_PAGES.get(page)(parameters, visit), visit).then(() => visit.current() && refocus());
 }
 
 // A key's whole line may be pasted or typed into the first field.
@@ -181,7 +202,7 @@ addEventListener("keydown", (event) => {
   if (submits || (event.repeat && !inText)) event.preventDefault(); // A held key acts once.
   if (submits && !event.repeat) event.target.form.requestSubmit();
 }, true);
-listen(byId("sign-out"), { click: () => keepsDeletions() ? confirmSignOut(() => leave("")) : leave("") });
+listen(byId("sign-out"), { click: () => keepsChanges() ? confirmSignOut(() => leave("")) : leave("") });
 byId("place").textContent = PLACE;
 byId("unencrypted").hidden = isSecureContext;
 // A page cannot refuse Back or Forward, so it returns to its address.

@@ -3,7 +3,7 @@ import { ageNote } from "./age.js";
 import { PLACE, nowMs } from "./api.js";
 import { ask, openDialog } from "./dialog.js";
 import { button, el, listen, quiet } from "./dom.js";
-import { unprotected } from "./empty_table.js";
+import { requireUnprotected, unprotected } from "./empty_table.js";
 import { check, choice } from "./fields.js";
 import { Placeholders, filtersOf, hasValue } from "./filters.js";
 import { bytes, count, plural, visible } from "./format.js";
@@ -129,7 +129,10 @@ async function deleteAll(scope, items, forGood, status) {
       }
       status.textContent = result();
     });
+  } catch (error) {
+    throw error.unsure ? new Error("The result of a deletion is not known: it may or may not have been made.") : error;
   } finally {
+    status.textContent = result();
     if (deleted.length + unsure.length > 0) keepChange({ place: table, text: result(), deleted: [...deleted, ...unsure], many: true });
     else if (spared + stayed.size > 0) scope.visit.tell(result());
     table.changed();
@@ -175,6 +178,7 @@ export function deleteMatches(scope) {
   };
   const search = async () => {
     scope = { ...scope, described: await sameTable(scope.table)() }; // It may have a new index.
+    if (!searchInWords(scope.described, scope.search)) requireUnprotected(scope.described);
     await requireKnownNames(scope, () => status.isConnected);
     const found = await collect(scope, status, DELETED_LIMIT);
     if (!found) return;
@@ -183,10 +187,15 @@ export function deleteMatches(scope) {
     offer();
   };
   openDialog(scope.visit, "Delete matches", ({ form, problem, close, run }) => {
+    const again = button("Search again", () => scope.visit.attempt(async () => {
+      close();
+      deleteMatches(scope);
+    }));
     listen(form, {
       submit: () => confirm.disabled || run(async () => {
-        confirm.disabled = chosen.inert = true; // After a failure, the list is out of date.
-        await deleteAll(scope, chosen.read(), chosen.forGood(), status);
+        confirm.disabled = chosen.inert = true;
+        // After a failure, the list is out of date.
+        await deleteAll(scope, chosen.read(), chosen.forGood(), status).finally(() => confirm.replaceWith(again));
         close();
       }),
     });

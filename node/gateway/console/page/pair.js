@@ -1,14 +1,14 @@
 // The page of the pairs with PostgreSQL: each mapping, each table that is written behind, and each table in SQL. With a
-// table, it shows only that one. A state that cannot be refreshed stops being shown.
-import { DOUBT_MS, ageSuffix } from "./age.js";
+// table, it shows only that one.
+import { ageSuffix } from "./age.js";
 import { nowMs } from "./api.js";
-import { findingsBadge, readAttention, sentenceOf, unknownAttention } from "./attention.js";
+import { findingsBadge, readAttention, sentenceOf } from "./attention.js";
 import { badge, card, el, empty, facts, link, quiet, table, update } from "./dom.js";
 import { NONE, count, duration, utc, visible } from "./format.js";
 import { tablePage } from "./table_page.js";
 
-const RECENT_ERROR_MS = 30000;
 const FAR_BEHIND_MS = 30000;
+const REMEDY = /\.? What to do: .*/s;
 const TONES = new Map([["live", "good"], ["led by Fastpath", "plain"], ["copying", "warn"], ["new", "warn"], ["catching_up", "warn"]]);
 
 const TABLE = ["Table", ({ table: name }) => name ? link("items", { table: name }, name) : NONE];
@@ -27,9 +27,12 @@ const mappingColumns = ({ doubt }) => [
   ["Differences", (row) => count(row.differences), "number"], ["Set aside", (row) => count(row.aside), "number"],
 ];
 
-const OWED_COLUMNS = [
-  ["Written behind", TABLE[1]],
-  ["State", (row) => stateBadge({ ...row, state: row.full ? "full" : row.failing ? "failing" : "live" })], LAG,
+// Write-behind notices a lost PostgreSQL only when it has a row to write.
+const owedState = (doubt, { full, failing, waiting }) => full ? "full" : failing ? "failing" : !doubt && waiting !== undefined && "live";
+
+const owedColumns = ({ doubt }) => [
+  ["Written behind", TABLE[1]], ["State", (row) => stateBadge({ ...row, state: owedState(doubt, row) })],
+  ["Lag", (row) => doubt && !row.waiting ? NONE : duration(row.lagMs), "number"],
   ["Waiting rows", (row) => count(row.waiting), "number"], ["Refused by PostgreSQL", (row) => count(row.aside), "number"],
 ];
 
@@ -38,15 +41,20 @@ const SQL_COLUMNS = [TABLE, ["State", (row) => stateBadge(row.state === "live" &
 
 const moment = (seconds) => `${utc(seconds)} UTC${ageSuffix(seconds)}`;
 
-// An old error may explain a trouble, and is of no use without one.
-const pairCard = (pair, troubled) => card(`Pair ${visible(pair.name)}`, pair.doubt && badge("bad", "not following"),
+// An error has its remedy only while its mapping or table is in trouble. The stream's present error is part of the state.
+function errorRow({ holder, mappings, owed }, { at, mapping, text }) {
+  const lasts = holder && (owed.some((row) => row.failing && mapping === `write_behind:${row.table}`) ||
+    mappings.some((row) => row.name === mapping && (row.state !== "live" || row.lagMs >= FAR_BEHIND_MS)));
+  return [`Last error${mapping && ` of ${visible(mapping)}`}`, `${moment(at)}: ${visible(lasts ? text : text.replace(REMEDY, ""))}`];
+}
+
+const pairCard = (pair) => card(`Pair ${visible(pair.name)}`, pair.doubt && badge("bad", "not following"),
   facts([
     ["Active daemon", visible(pair.holder) || "none"], ["Last report", pair.reportedAt ? moment(pair.reportedAt) : "none"],
     pair.readOnly && ["Read-only mode", badge("warn", pair.readOnly)],
-    ...pair.errors.filter(({ at }) => troubled || nowMs() - 1000 * at < RECENT_ERROR_MS).map(({ at, mapping, text }) =>
-      [`Last error${mapping && ` of ${visible(mapping)}`}`, `${moment(at)}: ${visible(text)}`]),
+    ...pair.errors.map((error) => errorRow(pair, error)),
   ]),
-  table(mappingColumns(pair), pair.mappings, "It has no mappings."), pair.owed.length > 0 && table(OWED_COLUMNS, pair.owed));
+  table(mappingColumns(pair), pair.mappings, "It has no mappings."), pair.owed.length > 0 && table(owedColumns(pair), pair.owed));
 
 /** @param {import("./attention.js").Attention} attention @param {string} name @returns {import("./attention.js").Attention} */
 function partOf({ findings, pairs, sql }, name) {
@@ -70,21 +78,17 @@ function pairCards(attention, name) {
   return [
     card("State", findingsBadge(findings) ?? badge("good", "healthy"),
       el("div.problem", findings.map((each) => el("p", sentenceOf(each))))),
-    ...pairs.map((each) => pairCard(each, findings.length > 0)),
+    ...pairs.map(pairCard),
     ...sql.length > 0 ? [card("Tables in SQL", quiet("Copies of Fastpath's tables in PostgreSQL"), table(SQL_COLUMNS, sql))] : [],
   ];
 }
 
 export async function pair({ table: name }, visit) {
   const content = el("div.stack");
-  const draw = (attention) => update(content, el("div", pairCards(attention, name)));
-  let doubting;
   const refresh = async () => {
     const atMs = nowMs();
-    draw(await readAttention());
+    update(content, el("div", pairCards(await readAttention(), name)));
     visit.date(atMs);
-    clearTimeout(doubting);
-    doubting = setTimeout(draw, atMs + DOUBT_MS - nowMs(), unknownAttention(new Error("the last answer is too old")));
   };
   await refresh();
   visit.repeat(refresh);

@@ -1,10 +1,11 @@
 // Reads DynamoDB's typed values from text. No number ever becomes a JavaScript number. The plain notation is JSON with
-// two more forms, and format.js prints it:
+// more forms, and format.js prints it:
 //
 //   value := STRING | NUMBER | true | false | null | [value, ...] | {STRING: value, ...}
 //          | b64"BASE64"            a binary value
 //          | <<value, ...>>         a set of strings, numbers or binary values
-import { quoted } from "./format.js";
+//          | {"fastpath:TYPE": ...} a mark of the command line: partition/model/json_marks.h
+import { MARK, quoted } from "./format.js";
 
 const DEPTH_LIMIT = 100; // DynamoDB JSON needs two levels for each of an item's 32.
 const BLANKS = /\s*/y;
@@ -16,8 +17,9 @@ const typeOf = (value) => Object.keys(value)[0];
 class Reader {
   at = 0;
 
-  constructor(text) {
-    this.text = text;
+  // DynamoDB JSON has no marks.
+  constructor(text, hasMarks) {
+    Object.assign(this, { text, hasMarks });
   }
 
   fail(what, at = this.at) {
@@ -37,6 +39,11 @@ class Reader {
     const found = this.text.startsWith(token, this.at);
     if (found) this.at += token.length;
     return found;
+  }
+
+  endWith(value) {
+    this.match(BLANKS);
+    return this.at === this.text.length ? value : this.fail("there is text after the end");
   }
 
   // Requires that the opening quote has been taken.
@@ -68,6 +75,20 @@ class Reader {
     }));
   }
 
+  mapOrMark(depth) {
+    const start = this.at;
+    const [, type] = this.hasMarks && this.take('"') && MARK.exec(this.string()) || [];
+    if (!type) {
+      this.at = start;
+      return { M: this.map(depth) };
+    }
+    const wrong = () => this.fail(`the mark fastpath:${type} has a wrong value, or is not the only member`, start);
+    if (!this.take(":") || type === "M" && !this.take("{")) wrong();
+    const json = type === "M" ? { M: this.map(depth) } : this.value(depth);
+    const content = type === "M" ? json.M : type === "B" ? json.S : json.L?.map((member) => member.S ?? wrong());
+    return content !== undefined && this.take("}") ? { [type]: content } : wrong();
+  }
+
   set(depth) {
     const start = this.at - 2;
     const members = this.sequence(">>", () => this.value(depth));
@@ -80,7 +101,7 @@ class Reader {
     if (depth > DEPTH_LIMIT) this.fail("the value is nested too deeply");
     if (this.take('"')) return { S: this.string() };
     if (this.take('b64"')) return { B: this.string() };
-    if (this.take("{")) return { M: this.map(depth + 1) };
+    if (this.take("{")) return this.mapOrMark(depth + 1);
     if (this.take("[")) return { L: this.sequence("]", () => this.value(depth + 1)) };
     if (this.take("<<")) return this.set(depth + 1);
     for (const [word, value] of WORDS) {
@@ -92,10 +113,8 @@ class Reader {
 
 // An error in the syntax has its offset in `at`.
 export function parseValue(text) {
-  const reader = new Reader(text);
-  const value = reader.value(0);
-  reader.match(BLANKS);
-  return reader.at === text.length ? value : reader.fail("there is text after the end");
+  const reader = new Reader(text, true);
+  return reader.endWith(reader.value(0));
 }
 
 // The value that `json` describes, where `json` is DynamoDB JSON that was read as plain notation.
@@ -128,8 +147,10 @@ export function looksTyped(value) {
   }
 }
 
+// The item itself is never a mark.
 export function parseItem(text, withTypes) {
-  const { M: item } = parseValue(text);
-  if (!item) throw new Error("An item begins with { and ends with }.");
+  const reader = new Reader(text, !withTypes);
+  if (!reader.take("{")) throw new Error("An item begins with { and ends with }.");
+  const item = reader.endWith(reader.map(1));
   return withTypes ? describedMap(item) : item;
 }

@@ -3,9 +3,10 @@ import { call, keep, recall } from "./api.js";
 import { ask, oneAtATime, openDialog, problemBox } from "./dialog.js";
 import { button, card, el, empty, listen, quiet } from "./dom.js";
 import { row } from "./fields.js";
-import { plain, visible } from "./format.js";
+import { plainItem, visible } from "./format.js";
 import { grid, itemPages } from "./item_pages.js";
 import { looksTyped, parseValue } from "./parse.js";
+import { keysOf } from "./schema.js";
 import { tablePage } from "./table_page.js";
 import { write } from "./write.js";
 
@@ -24,11 +25,33 @@ function noteOfQuotes(statement) {
   return name ? visible(`${name} in double quotes is an attribute's name. A string has single quotes: '${unquoted(name)}'.`) : "";
 }
 
-// Like DynamoDB, the node does not name the missing table.
+// The statement's table, and its index if it has one.
+/** @param {string} statement @returns {string[]} */
+function sourceOf(statement) {
+  const words = wordsOf(statement);
+  const place = words.findIndex((word) => /^(from|into|update)$/i.test(word));
+  const [table, dot, index] = place < 0 ? [] : words.slice(place + 1);
+  return [table, dot === "." && index].filter(Boolean).map(unquoted);
+}
+
+// Like DynamoDB, the node names no missing table, and calls a missing item a failed condition.
 /** @param {string} statement @param {Error} error @returns {Error} */
-function withTableName(statement, error) {
-  const name = wordsOf(statement).find((_, place, all) => /^(from|into|update)$/i.test(all[place - 1] ?? ""));
-  return error.type === "ResourceNotFoundException" && name ? new Error(`There is no table ${visible(unquoted(name))}.`) : error;
+function inPlainWords(statement, error) {
+  const [table] = sourceOf(statement);
+  const words = {
+    ResourceNotFoundException: table && `There is no table ${visible(table)}.`,
+    ConditionalCheckFailedException: "No item has this key and passes the other tests of WHERE. Nothing was changed.",
+    DuplicateItemException: "An item with this key exists already. It was left as it is.",
+  }[error.type];
+  return words ? new Error(words) : error;
+}
+
+// They only order the columns, so a failure does no harm.
+/** @param {string} statement @returns {Promise<string[]>} */
+function keyNamesOf(statement) {
+  const [TableName, index] = sourceOf(statement);
+  return call("DescribeTable", { TableName })
+    .then(({ Table }) => [...keysOf(Table, index), ...keysOf(Table)].map(({ name }) => name), () => []);
 }
 
 function parametersOf(text) {
@@ -51,14 +74,16 @@ function noteOfParameters(text) {
 // A result may be a part of an item, so it cannot be edited.
 const showResult = (visit) => (item) => openDialog(visit, "Result", ({ form, close }) => {
   form.className = "wide";
-  form.append(el("div.heading", el("h2", "Result"), button("Close", close)), el("pre", plain({ M: item })));
+  form.append(el("div.heading", el("h2", "Result"), button("Close", close)), el("pre", plainItem(item)));
 });
 
 async function selected(visit, request) {
-  const pages = itemPages(visit, async (NextToken, Limit) => {
+  const read = async (NextToken, Limit) => {
     const answer = await call("ExecuteStatement", { ...request, NextToken, Limit });
     return { items: answer.Items, next: answer.NextToken };
-  }, [], showResult(visit), (atMs) => visit.date(atMs, () => visit.attempt(pages.load)));
+  };
+  const date = (atMs) => visit.date(atMs, () => visit.attempt(pages.load));
+  const pages = itemPages(visit, read, { keyNames: await keyNamesOf(request.Statement), open: showResult(visit), date });
   await pages.load();
   return pages;
 }
@@ -84,7 +109,7 @@ async function deletion(request) {
 async function written(visit, request) {
   const { Items = [], outcome = "The statement was executed." } =
     await (verbOf(request.Statement) === "DELETE" ? deletion(request) : write("ExecuteStatement", request));
-  return el("div", empty(outcome), Items.length > 0 && grid(Items, [], showResult(visit))[0]);
+  return el("div", empty(outcome), Items.length > 0 && grid(Items, await keyNamesOf(request.Statement), showResult(visit))[0]);
 }
 
 export async function partiql({ table }, visit) {
@@ -107,7 +132,7 @@ export async function partiql({ table }, visit) {
     results.replaceChildren();
     visit.date();
     results.append(await (reads ? selected : written)(visit, request)
-      .catch((error) => Promise.reject(withTableName(request.Statement, error))));
+      .catch((error) => Promise.reject(inPlainWords(request.Statement, error))));
     if (!reads) lastWrite = JSON.stringify(request);
   };
   const submit = () => run(async () => {

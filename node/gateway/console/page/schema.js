@@ -1,6 +1,6 @@
 // The keys and indexes of a table: reads them from its description, and has the fields that define new ones.
 import { el } from "./dom.js";
-import { choice, fieldList, nameField, row, showWhile, textField } from "./fields.js";
+import { choice, fieldList, nameField, resourceNameField, row, showWhile } from "./fields.js";
 import { visible } from "./format.js";
 
 export const TYPE_NAMES = { S: "string", N: "number", B: "binary" };
@@ -43,12 +43,13 @@ export function attributeDefinitions(keys) {
 
 // It reads as { local, keys, definition }. Only a new table can get a local index; `tableKey` is its partition key's field.
 export function indexField(tableKey) {
-  const name = textField("Index name", "", { required: true });
+  const name = resourceNameField("Index name");
   const kind = choice("Kind", [["", "global"], ["local", "local"]]);
   const [partition, sort] = [keyField("Index partition key", "HASH", true), keyField("Index sort key", "RANGE", false)];
   const projection = choice("Projection", Object.entries(PROJECTIONS));
   const included = fieldList("attribute", (value) => nameField("Attribute", value, { required: true }), [""]);
   const read = () => {
+    if (kind.read() && sort.read().length === 0) throw new Error("A local index needs a sort key.");
     const keys = [...(kind.read() ? tableKey : partition).read(), ...sort.read()];
     const Projection = { ProjectionType: projection.read(), NonKeyAttributes: included.hidden ? undefined : included.read() };
     return { local: Boolean(kind.read()), keys, definition: { IndexName: name.read(), KeySchema: keySchema(keys), Projection } };

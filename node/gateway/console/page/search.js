@@ -1,10 +1,38 @@
 // Turns a search, as the page's address has it, into a Scan or a Query.
 import { call } from "./api.js";
-import { Placeholders, TESTS, filtersOf, hasValue, stepsOf } from "./filters.js";
+import { Placeholders, TESTS, filtersOf, hasValue, stepsOf, withoutQuotes } from "./filters.js";
 import { visible } from "./format.js";
-import { keysOf } from "./schema.js";
+import { TYPE_NAMES, keysOf } from "./schema.js";
 
 /** @typedef {(start: any, limit?: number) => Promise<{ items: object[], found?: number, examined?: number, next: any }>} Reader */
+
+export const KEY_TESTS = ["EQ", "BEGINS_WITH", "LT", "LE", "GT", "GE", "BETWEEN"];
+
+/** @param {import("./filters.js").Filter} filter @param {{ name: string }} key @returns {boolean} */
+const isOnKey = (filter, { name }) => filter.name === name || stepsOf(filter.name).join("\0") === name;
+
+// No filter of a Query may test its keys. So this moves filters on the sort key into the key's empty fields.
+/** @param {object} described @param {Record<string, string>} search @returns {Record<string, string>} */
+export function withKeyConditions(described, search) {
+  const keys = keysOf(described, search.index);
+  const key = keys.find(({ field }) => !search[field]);
+  if (key?.role !== "sort" || search.sort && (search.is ?? "EQ") !== "EQ") return search;
+  const filters = filtersOf(search);
+  const moved = filters.find((filter) => isOnKey(filter, key) && KEY_TESTS.includes(filter.is) && filter.value &&
+    ["", key.type].includes(filter.type));
+  if (!moved) return search;
+  const [value, end] = [moved.value, moved.end].map((text) => moved.type ? text : withoutQuotes(text));
+  const rest = JSON.stringify(filters.filter((filter) => filter !== moved));
+  return withKeyConditions(described, { ...search, [key.field]: value, is: moved.is, end, filters: rest });
+}
+
+/** @param {object} described @param {Record<string, string>} search @returns {void} */
+function requireNoKeyFilter(described, search) {
+  const key = keysOf(described, search.index).find((each) => filtersOf(search).some((filter) => isOnKey(filter, each)));
+  if (!key) return;
+  throw new Error(`With a partition key, ${visible(key.name)} takes only the one test of its own field, with a ${TYPE_NAMES[key.type]} value. ` +
+    "For other tests, clear the keys' fields and use only filters.");
+}
 
 /** @param {object} described @param {Record<string, string>} search @returns {import("./filters.js").Filter[]} */
 export function keyTestsOf(described, search) {
@@ -40,6 +68,7 @@ export const reader = (described, search, more = {}) => async (ExclusiveStartKey
   const placeholders = new Placeholders();
   const KeyConditionExpression = keyTestsOf(described, search).map((test) => placeholders.test(placeholders.name(test.name), test))
     .join(" AND ");
+  if (KeyConditionExpression) requireNoKeyFilter(described, search);
   const FilterExpression = filtersOf(search).map((filter) => placeholders.filter(filter)).join(" AND ") || undefined;
   const source = { TableName: described.TableName, IndexName: search.index || undefined };
   const common = { ...source, Limit, ExclusiveStartKey, FilterExpression, ...placeholders.parameters(), ...more };

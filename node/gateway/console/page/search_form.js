@@ -4,8 +4,8 @@ import { choice, fieldList, row, showWhile, textField } from "./fields.js";
 import { TESTS, filtersOf, hasValue } from "./filters.js";
 import { visible } from "./format.js";
 import { TYPE_NAMES, indexesOf, keysOf } from "./schema.js";
+import { KEY_TESTS, withKeyConditions } from "./search.js";
 
-const KEY_TESTS = ["EQ", "BEGINS_WITH", "LT", "LE", "GT", "GE", "BETWEEN"];
 const FILTER_TYPES = Object.entries({ "": "as stored", ...TYPE_NAMES, BOOL: "boolean", NULL: "null" });
 
 const testOptions = (names) => names.map((is) => [is, TESTS.get(is)[0]]);
@@ -49,7 +49,8 @@ export function searchForm(described, search, go) {
   listen(index.input, { change: () => find({}) });
   const fieldsAsText = () => JSON.stringify([readAll(keys), filters.read()]);
   const first = fieldsAsText();
-  const form = el("form.fields", { isEdited: () => fieldsAsText() !== first, search: () => searchOf(readAll(keys)) },
+  const typedSearch = () => withKeyConditions(described, searchOf(readAll(keys)));
+  const form = el("form.fields", { isEdited: () => fieldsAsText() !== first, search: typedSearch },
     row(index, Object.values(keys), el("button.primary", "Find")), filters);
   return listen(form, { submit: () => find(readAll(keys)) });
 }

@@ -34,7 +34,9 @@ function noteOfFilter(filter, sample) {
 /** @param {object} described @param {Record<string, string>} search @returns {Promise<string[]>} */
 export async function notesOf(described, search) {
   const [keyTests, filters] = [keyTestsOf(described, search), filtersOf(search)];
-  const sample = filters.length > 0 ? (await reader(described, { ...search, filters: "[]" })(undefined, SAMPLE_ITEMS)).items : [];
+  // A filter on a local index also sees the attributes that only the table has.
+  const whole = described.LocalSecondaryIndexes?.some(({ IndexName }) => IndexName === search.index) ? { Select: "ALL_ATTRIBUTES" } : {};
+  const sample = filters.length > 0 ? (await reader(described, { ...search, filters: "[]" }, whole)(undefined, SAMPLE_ITEMS)).items : [];
   const sorted = keyTests.some(({ role }) => role === "sort");
   const isText = ({ is, type }) => hasValue(is) && (!type || type === "S");
   return [

@@ -4,7 +4,7 @@ import { windowOf } from "./backups.js";
 import { capacityRow } from "./capacity.js";
 import { ask, askByName } from "./dialog.js";
 import { badge, button, card, el, facts, markFocus, table } from "./dom.js";
-import { confirmEmptying } from "./empty_table.js";
+import { confirmEmptying, requireUnprotected, unprotected } from "./empty_table.js";
 import { row, textField } from "./fields.js";
 import { NONE, bytes, plural, utc, visible } from "./format.js";
 import { indexCard, keyText } from "./indexes.js";
@@ -28,10 +28,10 @@ const isSettled = ({ described, expiry }) => !expiry.TimeToLiveStatus.endsWith("
   [described.TableStatus, ...listedIndexesOf(described).map((index) => index.IndexStatus ?? "ACTIVE")].every((status) => status === "ACTIVE");
 
 function confirmDeletion({ visit, described }) {
-  const { TableName, TableId } = described;
+  const { TableName } = described;
   const warning = [itemsAtStake(described), " This deletes the table with all its items and indexes."];
   askByName(visit, { kind: "table", name: TableName, warning }, async () => {
-    await write("DeleteTable", { TableName }, sameTable({ TableName, TableId }));
+    await write("DeleteTable", { TableName }, unprotected(described));
     if (visit.current()) visit.go("tables", {});
     visit.tell(`Deleted the table ${TableName}.`);
   });
@@ -40,7 +40,11 @@ function confirmDeletion({ visit, described }) {
 function summaryCard(shown) {
   const { described } = shown;
   const regions = described.Replicas?.map((replica) => replica.RegionName).join(", ");
-  const actions = row(button("Empty table", () => confirmEmptying(shown), ".bad"), button("Delete table", () => confirmDeletion(shown), ".bad"));
+  const destroyer = (text, confirm) => button(text, () => shown.visit.attempt(async () => {
+    requireUnprotected(described);
+    confirm(shown);
+  }), ".bad");
+  const actions = row(destroyer("Empty table", confirmEmptying), destroyer("Delete table", confirmDeletion));
   return card("Table", actions, facts([
     ["State", statusBadge(described.TableStatus)],
     ["Partition key", keyText(keysOf(described), "key")], ["Sort key", keyText(keysOf(described), "sort")],

@@ -4,7 +4,7 @@ import { ask, openDialog } from "./dialog.js";
 import { button, el, listen } from "./dom.js";
 import { textField } from "./fields.js";
 
-const AT_STAKE = "Signing out discards the undo of this tab's deletions, and any open edit.";
+const AT_STAKE = "Signing out discards the undo of this tab's changes, and any open edit.";
 
 /** @param {() => void} leave @returns {void} */
 export function confirmSignOut(leave) {

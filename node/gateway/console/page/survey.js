@@ -1,6 +1,7 @@
 // Asks for the cluster's state, and adds up what the nodes say.
 import { call, nowMs } from "./api.js";
 import { readAttention } from "./attention.js";
+import { plural } from "./format.js";
 import { addRates } from "./rates.js";
 
 const HISTORY_POINTS = 60;
@@ -17,7 +18,8 @@ function judge(group) {
   const working = group.voters.filter((voter) => sound.some((replica) => replica.node === voter));
   const [leader] = sound.filter((replica) => replica.role === "leader").sort((a, b) => b.term - a.term);
   const cutOff = sound.some((replica) => replica.role === "candidate" && working.includes(replica.node));
-  const followers = leader?.followers.filter((follower) => !follower.learner) ?? [];
+  // A new leader takes a silent follower's log for empty, so that lag means nothing.
+  const followers = leader?.followers.filter((follower) => working.includes(follower.node)) ?? [];
   const [tone, state] = 2 * working.length <= group.voters.length ? ["bad", "no majority"]
     : !leader ? ["bad", "no leader"]
     : cutOff ? ["warn", "a replica is cut off"]
@@ -68,6 +70,13 @@ async function describeCluster() {
   const look = () => call("DescribeCluster", {}, "FastpathConsole");
   const first = await look();
   return first.unsettled ? new Promise((resolve) => setTimeout(resolve, SETTLING_MS)).then(look) : first;
+}
+
+// Empty if every group can take writes.
+/** @param {{ groups: object[] }} cluster @returns {string} */
+export function outageOf({ groups }) {
+  const lost = groups.filter(({ tone }) => tone === "bad").length;
+  return lost > 0 ? `${plural(lost, "group")} cannot take writes` : "";
 }
 
 export async function survey() {

@@ -1,5 +1,5 @@
 // The list of tables. Every group measures a table that is described, so only one page of them is.
-import { call } from "./api.js";
+import { call, nowMs } from "./api.js";
 import { findingsBadge, findingsOf, readAttention } from "./attention.js";
 import { createTable } from "./create_table.js";
 import { badge, button, card, el, link, listen, quiet, table, update } from "./dom.js";
@@ -43,21 +43,26 @@ const COLUMNS = [
 ];
 
 export async function tables({ name = "", from = 0 }, visit) {
-  const names = (await allNames()).filter((known) => known.toLowerCase().includes(name.trim().toLowerCase()));
-  const end = Number(from) + PAGE_TABLES;
-  const [attention, ...all] = await Promise.all([readAttention(), ...names.slice(from, end).map(describe)]);
-  const list = el("div");
+  const [list, footer, end] = [el("div"), el("footer"), Number(from) + PAGE_TABLES];
+  let all;
   const draw = (judged) => {
     const rows = all.map((row) => ({ ...row, findings: judged.error ? judged.findings : findingsOf(judged, row.TableName) }));
     update(list, el("div", table(COLUMNS, rows, name ? "No table has such a name." : "There are no tables yet.")));
   };
-  draw(attention);
+  const load = async () => {
+    const atMs = nowMs();
+    const names = (await allNames()).filter((known) => known.toLowerCase().includes(name.trim().toLowerCase()));
+    const [attention, ...described] = await Promise.all([readAttention(), ...names.slice(from, end).map(describe)]);
+    all = described;
+    draw(attention);
+    update(footer, el("div", quiet(`${plural(names.length, "table")}. Large ones are estimated.`),
+      from > 0 && link("tables", { name, from: Math.max(0, from - PAGE_TABLES) }, "Previous"),
+      end < names.length && link("tables", { name, from: end }, "Next")));
+    visit.date(atMs, () => visit.attempt(load));
+  };
+  await load();
   visit.repeat(() => readAttention().then(draw));
   const search = el("input", { type: "search", placeholder: "Find a table", ariaLabel: "Find a table", value: name });
   return card("Tables", [listen(el("form", search), { submit: () => visit.go("tables", { name: search.value }) }),
-    button("Create table", () => createTable(visit), ".primary")],
-    deletionList(), list,
-    el("footer", quiet(`${plural(names.length, "table")}. Large ones are estimated.`),
-      from > 0 && link("tables", { name, from: Math.max(0, from - PAGE_TABLES) }, "Previous"),
-      end < names.length && link("tables", { name, from: end }, "Next")));
+    button("Create table", () => createTable(visit), ".primary")], deletionList(), list, footer);
 }

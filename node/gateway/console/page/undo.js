@@ -1,6 +1,7 @@
 // Keeps the tab's last changes of items in memory, and takes them back. An undo never overwrites a later change.
 import { BODY_LIMIT_BYTES, sizeOf } from "./api.js";
 import { button, el, link, listen } from "./dom.js";
+import { hasExpired, readExpiry } from "./expiry.js";
 import { count, plural, visible } from "./format.js";
 import { Conflict, attribute, changedNames, editItem, putNew } from "./item_changes.js";
 import { jsonLines, saveFile } from "./item_files.js";
@@ -11,6 +12,7 @@ import { newId, sameTable } from "./write.js";
 const KEPT_LIMIT = 5; // It holds for single changes, and again for deletions of many items.
 const KEY_LIMITS_BYTES = { key: 2048, sort: 1024 };
 const PUT_OVERHEAD_BYTES = 4096;
+const GONE = "The item has expired or was deleted since your edit, so nothing was undone. This is the item before the edit. Add puts it back.";
 
 // An edit has `before` and `after`, and a deletion has `deleted`. With `many`, it stays until the user ends it.
 /** @typedef {{ place: object, text: string, before?: object, after?: object, deleted?: object[], many?: boolean }} Change */
@@ -19,9 +21,9 @@ let changes = [];
 let redraw = () => {};
 
 /** @returns {boolean} */
-export const keepsDeletions = () => changes.some(({ many }) => many);
+export const keepsChanges = () => changes.length > 0;
 
-listen(window, { beforeunload: (event) => keepsDeletions() && event.preventDefault() });
+listen(window, { beforeunload: (event) => changes.some(({ many }) => many) && event.preventDefault() });
 
 /** @param {object} value @returns {number} */
 const keyBytes = ({ S, B, N }) => S ? sizeOf(S) : B ? atob(B).length : N ? 1 + Math.ceil(N.replace(/^[-0.]+|\.|0+$/g, "").length / 2) : 0;
@@ -62,20 +64,29 @@ export function keepChange(change) {
   redraw();
 }
 
-/** @param {Change} change @param {Element} status @param {() => boolean} goesOn @returns {Promise<string>} */
-async function takeBack(change, status, goesOn) {
-  const { place, before, after, deleted } = change;
-  if (!deleted) {
-    await sameTable(place)();
-    await editItem(place, after, before, true).catch((error) => {
-      throw error instanceof Conflict ? new Error("The item has changed again since your edit, so it was left as it is.") : error;
-    });
-    return "The edit is undone.";
+// Throws a Conflict if the item is gone.
+/** @param {Change} change @returns {Promise<string>} */
+async function undoEdit({ place, before, after }) {
+  const expiry = await readExpiry(place.TableName);
+  if (changedNames(before, after).includes(expiry.name) && hasExpired(expiry, before)) {
+    throw new Error(`The earlier ${visible(expiry.name)} has passed, so the undo would make the item expire. Nothing was undone.`);
   }
+  await editItem(place, after, before, true).catch((error) => {
+    throw error instanceof Conflict && error.current ? new Error("The item has changed again since your edit, so it was left as it is.") : error;
+  });
+  return "The edit is undone.";
+}
+
+// The items that do not return stay in `change`.
+/** @param {Change} change @param {Element} status @param {() => boolean} goesOn @returns {Promise<string>} */
+async function putBack(change, status, goesOn) {
+  const { place, deleted } = change;
   const [back, refused] = [new Set(), new LeftOut((item) => keyInWords(place, item))];
+  const expiry = await readExpiry(place.TableName);
   try {
     await eachItem(deleted, goesOn, sameTable(place), refused, async (item) => {
-      if (await putNew({ ...place, intent: newId() }, item)) back.add(item);
+      if (hasExpired(expiry, item)) refused.add(item, `Expired by ${visible(expiry.name)}`);
+      else if (await putNew({ ...place, intent: newId() }, item)) back.add(item);
       status.textContent = `Put back ${count(back.size)} of ${plural(deleted.length, "item")}.`;
     });
   } finally {
@@ -114,9 +125,9 @@ export function deletionList() {
   return list;
 }
 
-// Lists the changes of one table. `table.changed` is called after an undo.
-/** @param {object} visit @param {object} table @returns {Element} */
-export function undoList(visit, table) {
+// Lists the changes of one table. `table.changed` is called after an undo. `offer` shows an item that is gone.
+/** @param {object} visit @param {object} table @param {(item: object, why: string) => void} offer @returns {Element} */
+export function undoList(visit, table, offer) {
   const list = el("div.undo", { tabIndex: -1 });
   const drop = (change) => {
     forget(change);
@@ -125,12 +136,14 @@ export function undoList(visit, table) {
   const undo = async (change, status) => {
     if (list.ariaBusy) return;
     list.ariaBusy = "true";
-    const outcome = await takeBack(change, status, visit.current).then((text) => ({ text }), (error) => ({ error }));
+    const undoing = change.deleted ? putBack(change, status, visit.current) : undoEdit(change);
+    const outcome = await undoing.then((text) => ({ text }), (error) => ({ error }));
     list.ariaBusy = null;
     if (outcome.text && !change.deleted?.length) drop(change);
     else redraw();
     table.changed();
-    if (outcome.error) visit.fail(outcome.error);
+    if (outcome.error instanceof Conflict && visit.current()) offer(change.before, GONE);
+    else if (outcome.error) visit.fail(outcome.error);
     else visit.tell(outcome.text);
   };
   const line = (change) => {

@@ -1,12 +1,13 @@
 // The dialog that adds the items of a file. It never replaces an item.
 import { ask } from "./dialog.js";
 import { el, listen, quiet } from "./dom.js";
+import { hasExpired } from "./expiry.js";
 import { choice, row } from "./fields.js";
 import { isNumber, typedValue } from "./filters.js";
 import { bytes, count, plural, quoted, visible } from "./format.js";
 import { attribute, putNew } from "./item_changes.js";
-import { columnOf, isNested, itemsOfJsonLines, looksLikeValue, rowsOfCsv } from "./item_files.js";
-import { parseValue } from "./parse.js";
+import { columnOf, isHeadingOf, isNested, itemsOfJsonLines, looksLikeValue, rowsOfCsv } from "./item_files.js";
+import { looksTyped, parseValue } from "./parse.js";
 import { TYPE_NAMES } from "./schema.js";
 import { LeftOut, eachItem } from "./walk.js";
 import { newId, sameTable } from "./write.js";
@@ -31,7 +32,9 @@ function valueOfCell(type, cell, escaped) {
   const text = inQuote ? cell.slice(1) : cell;
   if (type === "ANY") return !inQuote && looksLikeValue(text) ? parseValue(text) : { S: text };
   if (type === "N" && !isNumber(text.trim())) throw new Error(`${quoted(text)} is not a number.`);
-  return type === "JSON" ? parseValue(text) : typedValue(type, text);
+  if (type !== "JSON") return typedValue(type, text);
+  if (!escaped && looksTyped(parseValue(text))) throw new Error("The cell has DynamoDB JSON. Use fastpath import.");
+  return parseValue(text);
 }
 
 // Whether the last row is labelled as a total, and has the sum of a column.
@@ -50,6 +53,8 @@ function loadCsv(text, { keyNames, described }) {
   const [headings = [], ...rows] = rowsOfCsv(text);
   const columns = headings.map((heading) => columnOf(heading, keyNames));
   if (new Set(columns.map(({ name }) => name)).size < columns.length) throw new Error("Each column needs a name of its own.");
+  const repeated = rows.findIndex((cells) => cells.every((cell, place) => cell && isHeadingOf(cell, columns[place].name)));
+  if (repeated >= 0) throw new Error(`Row ${repeated + 2} of the file repeats the names of the columns. Remove it, or use fastpath import.`);
   const types = columns.map(({ name, type }, place) => choice(`Type of ${visible(name)}`, COLUMN_TYPES,
     type ?? described.AttributeDefinitions.find((key) => key.AttributeName === name)?.AttributeType ??
       guessType(rows.map((cells) => cells[place]).filter(Boolean))));
@@ -108,7 +113,8 @@ export function upload(visit, table) {
     const result = () => `Added ${count(added)} of ${plural(items.length, "item")}.${left ? ` The keys of ${count(left)} existed.` : ""}`;
     try {
       await eachItem(items, () => progress.isConnected, sameTable(table), refused, async (item) => {
-        if (await putNew({ ...table, intent: newId() }, item)) added++;
+        if (hasExpired(table.expiry, item)) refused.add(item, `Expired by ${visible(table.expiry.name)}`);
+        else if (await putNew({ ...table, intent: newId() }, item)) added++;
         else left++;
         progress.textContent = result();
       });

@@ -5,7 +5,8 @@ import { chromium } from "playwright-core";
 import { checkAccessibility } from "../axe.js";
 import { choose, type } from "../person.js";
 
-const { CHROMIUM, CONSOLE, FASTPATH_BIN, FASTPATH_PICTURES } = process.env;
+const { CHROMIUM, CONSOLE, FASTPATH_BIN, FASTPATH_PICTURES, FASTPATH_TLS_CA } = process.env;
+const ORIGIN = `${FASTPATH_TLS_CA ? "https" : "http"}://${CONSOLE}`;
 export const MARKUP = "<img src=x onerror=alert(1)>\"'&amp;#?</td>é";
 export const DIGITS = "12345678901234567890123456789012345678";
 
@@ -18,7 +19,7 @@ export const stored = (table) => fastpath(`--typed export --quiet ${table} -`).s
 export const browser = await chromium.launch({ executablePath: CHROMIUM,
   args: ["--no-proxy-server", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "--disable-gpu"] });
 // A small window is drawn faster. A page that owns its context would close without asking.
-export const page = await (await browser.newContext({ viewport: { width: 640, height: 600 } })).newPage();
+export const page = await (await browser.newContext({ viewport: { width: 640, height: 600 }, ignoreHTTPSErrors: true })).newPage();
 page.setDefaultTimeout(120000); // A late answer on a busy machine needs attention for a minute.
 
 // An open dialog hides all that is behind it.
@@ -38,7 +39,7 @@ export const reload = () => page.reload().then(shown);
 // Enters the page's address. An open dialog may refuse that, so it is closed first.
 export async function visit(name, parameters = {}) {
   while (await page.locator("dialog").count() > 0) await front().getByRole("button", { name: /^(Close|Cancel)$/ }).click();
-  const address = `http://${CONSOLE}/#${name}?${new URLSearchParams(parameters)}`;
+  const address = `${ORIGIN}/#${name}?${new URLSearchParams(parameters)}`;
   if (address === page.url()) return reload();
   const change = await page.evaluateHandle(() => ({ seen: new Promise((done) => addEventListener("hashchange", () => done())) }));
   await page.goto(address);
@@ -46,9 +47,18 @@ export async function visit(name, parameters = {}) {
   return shown();
 }
 
+// Sets the page's clock ahead, until the next reload. Its calls are still signed with the true time.
+export const ageBy = (seconds) => page.evaluate((ms) => {
+  const [{ now }, { toISOString }] = [Date, Date.prototype];
+  Date.now = () => now() + ms;
+  Date.prototype.toISOString = function () {
+    return toISOString.call(new Date(this - ms));
+  };
+}, 1000 * seconds);
+
 export async function signIn(line) {
   if (await page.isVisible("#sign-out")) await page.click("#sign-out");
-  else await page.goto(`http://${CONSOLE}/#tables`);
+  else await page.goto(`${ORIGIN}/#tables`);
   await type(page.getByLabel("Access key ID"), line.trim());
   await press("Sign in");
 }

@@ -12,6 +12,7 @@ const ODD = {
   lines: { S: "a\r\nb\rc\u2028\0\u202e🐟\\n" },
   ["__proto__"]: { S: "own" }, "a.b[0]": { S: "dots" }, "#n0 :v0": { S: "hash" }, "line\r\nbreak": { S: "b64\"AP8=\"" },
   [MARKUP]: { S: MARKUP }, toJSON: { S: "<<1>>" }, constructor: { N: "0" }, "fastpath:version": { S: "stored" },
+  "fastpath:B": { M: { "fastpath:SS": { L: [{ S: "a" }] } } },
 };
 
 const find = (id) => stored("things").find((item) => item.id.S === id);

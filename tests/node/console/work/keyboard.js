@@ -36,6 +36,7 @@ export const keyboardSteps = {
     const temporary = fastpath("key temporary --read things");
     for (const line of [temporary, readFileSync(process.env.FASTPATH_KEY_FILE, "utf8").trim()]) {
       await visit("items", { table: "things" });
+      await reload(); // Without an undo, signing out does not ask.
       await press("Sign out");
       await keys("Control+a");
       await keyboard.type(line.slice(0, 100));

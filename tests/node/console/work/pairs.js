@@ -8,6 +8,7 @@ const record = (name, fields) => ({ key: { S: `shop/${name}` }, ...fields });
 const status = (fields, ageS = 0) => record("status", { at: { N: `${Math.round(Date.now() / 1000) - ageS}` }, following: { BOOL: true },
   health: { S: "follows" }, lag_ms: { N: "45000" }, lags: list("45000 other", "2 "), warnings: list(), errors: list(), ...fields });
 const LEASE = record("lease", { holder: { S: "db-2, process 4711" } });
+const recentError = (mapping, text) => `${Math.round(Date.now() / 1000) + 3600} ${mapping} ${text}`; // It stays recent.
 let space;
 const mapping = (fields) => record("mapping/orders", { state: { S: "live" }, space, verified: { N: "1798500000" }, ...fields });
 
@@ -44,19 +45,32 @@ export const pairSteps = {
     await shows("needs attention", /differences from PostgreSQL: 3/, mapping({ differences: { N: "3" } }));
     await shows("needs attention", /is repairing: a column/, mapping({ state: { S: "filling" }, repair: { S: "a column has changed" } }));
     await shows("needs attention", /2 of about 5 rows/, mapping({ state: { S: "filling" }, rows: { N: "2" }, expected: { N: "5" } }));
-    await shows("needs attention", /is stopped: its table is gone. What to do.*rows set aside: 1. What to do.*Last error of orders.*it failed/,
-      mapping({ state: { S: "stopped" }, reason: { S: "its table is gone" } }), status({ errors: list("1798500000 orders it failed") }),
+    await shows("needs attention", /is stopped: its table is gone. What to do.*rows set aside: 1. What to do.*Last error of orders.*do: this/,
+      mapping({ state: { S: "stopped" }, reason: { S: "its table is gone" } }), status({ errors: list(recentError("orders", "it failed. What to do: this")) }),
       record("aside/orders/id=7", { mapping: { S: "orders" } }));
     await picture("pair-troubled");
     await visit("items", { table: "orders" });
     await sees(".banner", "its mapping orders is stopped");
     fastpath('item delete fastpath_pair --key "shop/aside/orders/id=7"');
   },
-  async "an old error goes with its trouble, and a copy that fails is not live"() {
-    await shows("healthy", /live/, status({ errors: list("1798500000 orders it failed") }));
-    assert.doesNotMatch(await page.textContent("#view"), /Last error/);
+  async "only the present trouble has a remedy, and a copy that fails is not live"() {
+    const errors = list("1700000000 orders it was locked", recentError("", "cannot connect. What to do: start PostgreSQL"));
+    await shows("needs attention", /is stopped.*Last error.*cannot connect/, status({ errors }), mapping({ state: { S: "stopped" } }));
+    assert.doesNotMatch(await page.textContent("#view"), /locked|start PostgreSQL/);
+    const owed = { M: { orders: { M: { waiting: { N: "0" }, lag_ms: { N: "0" } } } } };
+    await shows("needs attention", /does not follow: cannot connect. What to do: start PostgreSQL.*ordersnot known–0/,
+      status({ errors, owed, following: { BOOL: false }, health: { S: "does not follow: look at the log" } }));
+    await picture("pair-without-postgres");
     const sql = { M: { lag_ms: { N: "400" }, error: { S: "cannot connect" }, tables: { M: { orders: { M: { state: { S: "live" } } } } } } };
     await shows("needs attention", /is not being updated: cannot connect.*ordersfailing/, status({ sql }));
+  },
+  async "a table that is written behind is listed without a daemon's report"() {
+    fastpath("table create drafts --partition-key id:S --write-behind draft");
+    const own = { N: `${JSON.parse(fastpath("--json table describe drafts")).space}` };
+    put("fastpath_pair", status({}, 120), record("mapping/drafts", { state: { S: "live" }, space: own }));
+    await visit("pair", { table: "drafts" });
+    await sees("tr", /^draftsnot known–––$/);
+    fastpath('item delete fastpath_pair --key "shop/mapping/drafts"');
   },
   async "the list of tables marks one whose mapping stops"() {
     put("fastpath_pair", status(), mapping());
@@ -83,7 +97,7 @@ export const pairSteps = {
     await shows("healthy", /live/);
     await page.route("**/console/api", () => {}); // No call is answered.
     await sees("#age", "s old");
-    await sees(".problem", "last answer is");
+    await sees(".badge", "was healthy");
     assert.equal(await page.locator(".badge.good").count(), 0);
     clearInterval(renewing);
     await page.unrouteAll();

@@ -1,7 +1,7 @@
 // Filters, indexes and PartiQL.
 import assert from "node:assert/strict";
 import { choose, type } from "../person.js";
-import { DIGITS, MARKUP, closed, column, control, field, loseAnswer, page, picture, press, put, refused, reload, sees,
+import { DIGITS, MARKUP, ageBy, closed, column, control, field, loseAnswer, page, picture, press, put, refused, reload, sees,
   stored, visit } from "./driver.js";
 
 const order = (i) => ({ customer: { S: ["ada", "grace", "edsger"][i % 3] }, number: { N: `${1000 + i}` }, paid: { BOOL: i % 4 > 0 },
@@ -123,10 +123,7 @@ export const searchSteps = {
     await loseAnswer("ExecuteStatement");
     await run("UPDATE things SET n = n + 10 WHERE id = 'counter'");
     await refused("may or may not");
-    await page.evaluate(() => {
-      const { now } = Date;
-      Date.now = () => now() + 60000;
-    });
+    await ageBy(60);
     await press("Run");
     await refused("too late");
     assert.equal(counter(), "12");

@@ -37,7 +37,7 @@ export const tableSteps = {
     await choose(field("Projection").last(), "INCLUDE");
     await type(field("Attribute").last(), "a,b");
     await press("Create");
-    await refused(/tableName.*failed to satisfy/i);
+    await refused("Table name can have only");
     await type(field("Table name"), "orders");
     await picture("create");
     await control("Create").dblclick();
@@ -93,9 +93,8 @@ export const tableSteps = {
   },
   async "and change back"() {
     await press("Delete table");
-    await deleteByName("table", "orders");
-    await refused(/protect/);
-    await press("Cancel");
+    await sees("#problem", "deletion protection");
+    assert.equal(await page.locator("dialog").count(), 0);
     await page.locator("tr", { hasText: "by_odd" }).getByRole("button").click();
     await deleteByName("index", "by_odd");
     await page.locator("tr", { hasText: "by_odd" }).waitFor({ state: "detached" });
@@ -117,12 +116,13 @@ export const tableSteps = {
   },
   async "a table is emptied by its name, unless it is protected"() {
     const empty = (name) => type(field("Type the table's name to confirm"), name).then(() => press("Empty table"));
-    fastpath("table create full --partition-key name:B --sort-key \"a.b\":N --protect");
+    fastpath("table create full --partition-key name:B --sort-key \"a.b\":N");
     put("full", ...Array.from({ length: 112 }, (_, n) => ({ name: { B: btoa(n % 9) }, "a.b": { N: `${n}` }, more: { S: "x" } })));
     await visit("settings", { table: "full" });
     await press("Empty table");
     await empty("orders");
     await refused("not the table's name");
+    fastpath("table update full --deletion-protection on");
     await empty("full");
     await refused("deletion protection");
     assert.equal(stored("full").length, 112);

@@ -52,7 +52,8 @@ export const undoSteps = {
       states.push(stored("steps"));
     }
     await page.locator(".undo .row").last().getByRole("button", { name: "Undo" }).click();
-    await sees("#problem", "changed again");
+    await refused("was deleted since your edit");
+    await press("Close");
     for (const left of [2, 1, 0]) {
       await press("Undo");
       await page.locator(".undo .row").nth(left).waitFor({ state: "detached" });

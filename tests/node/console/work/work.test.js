@@ -3,9 +3,11 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after, test } from "node:test";
 import { backupSteps } from "./backups.js";
+import { claimSteps } from "./claims.js";
 import { browser, page, signIn } from "./driver.js";
 import { itemSteps } from "./items.js";
 import { keyboardSteps } from "./keyboard.js";
+import { keySteps } from "./keys.js";
 import { matchSteps } from "./matches.js";
 import { pairSteps } from "./pairs.js";
 import { rightsSteps } from "./rights.js";
@@ -24,7 +26,7 @@ test("the daily work", async () => {
   await signIn(readFileSync(process.env.FASTPATH_KEY_FILE, "utf8"));
   // A keyboard step asks to close the tab. After that, Playwright answers no call that a step intercepts.
   const steps = {
-    ...tableSteps, ...itemSteps, ...searchSteps, ...matchSteps, ...undoSteps, ...slipSteps, ...backupSteps,
+    ...tableSteps, ...itemSteps, ...searchSteps, ...matchSteps, ...undoSteps, ...slipSteps, ...claimSteps, ...keySteps, ...backupSteps,
     ...keyboardSteps, ...pairSteps, ...rightsSteps,
   };
   for (const [name, step] of Object.entries(steps)) {
