@@ -266,7 +266,7 @@ const steps = {
     await sees("[aria-label=Cluster]", "18 groups cannot take writes");
     await picture("unavailable");
     await follow("Backups");
-    await sees("main", /waits for the cluster, where 18 groups cannot take writes|not available/);
+    await sees("#view", "not available: 18 groups cannot take writes");
     await picture("backups-unavailable");
     await follow("Overview");
     await sees("[aria-label=Nodes] tr", /^1serving/);
@@ -275,6 +275,7 @@ const steps = {
     await sees("[aria-label=Nodes] tr", /^1was serving/);
     await follow("Tables");
     await sees("#problem", "does not answer");
+    await sees("button", "Try again");
   },
 };
 

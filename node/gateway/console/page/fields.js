@@ -37,7 +37,7 @@ export function resourceNameField(title, value) {
   const field = textField(title, value, { required: true });
   const typed = field.read;
   field.read = () => {
-    if (!/^[\w.-]*$/.test(typed())) throw new Error(`${title} can have only the letters A to Z, digits, and the signs _ - and . without spaces.`);
+    if (/[^\w.-]/.test(typed())) throw new Error(`${title} can have only the letters A to Z, digits, and the signs _ - and . without spaces.`);
     if (typed().length < 3 || typed().length > 255) throw new Error(`${title} needs 3 to 255 characters.`);
     return typed();
   };

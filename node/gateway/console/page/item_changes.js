@@ -58,7 +58,8 @@ export function putNew(place, Item, check) {
 /** @param {object} described @param {object} item @returns {void} */
 function requireKeys(described, item) {
   const wrong = keysOf(described).find(({ name, type }) => !attribute(item, name)?.[type]);
-  if (wrong) throw new Error(`The key ${visible(wrong.name)} needs a ${TYPE_NAMES[wrong.type]} value${wrong.type === "N" ? "" : " that is not empty"}.`);
+  if (!wrong) return;
+  throw new Error(`The key ${visible(wrong.name)} needs a ${TYPE_NAMES[wrong.type]} value${wrong.type === "N" ? "" : " that is not empty"}.`);
 }
 
 export async function addItem(place, item) {

@@ -1,7 +1,7 @@
 // Items as files: lines of DynamoDB JSON, and CSV in the notation of client/common/formats/csv_column.h. Neither loses anything.
 import { el } from "./dom.js";
 import { typeOf } from "./filters.js";
-import { plain } from "./format.js";
+import { hasMarkName, quoted, visible } from "./format.js";
 import { attribute } from "./item_changes.js";
 import { parseItem, parseValue } from "./parse.js";
 
@@ -12,6 +12,7 @@ const NEEDS_APOSTROPHE = /^[\s\u200b]*[=+\-@\uff1d\uff0b\uff0d\uff20]|^[\t\r']|^
 const LIKE_A_RULE_OR_COUNT = /^([-+:]*--[-+:]*|\(\d+ rows?( affected)?\))$/;
 const LIKE_A_VALUE = /^([{["]|<<|b64")|^(null|[Tt][Rr][Uu][Ee]|[Ff][Aa][Ll][Ss][Ee]|[+-]?[\d.,]+([eE][+-]?\d+)?)$/;
 const TYPED_HEADING = /^'?(.+):(S|N|B|BOOL|JSON|ANY)$/s;
+const TYPED_FORMS = { S: ["S", "N", "B"], BOOL: ["BOOL", "NULL"], L: ["L", "SS", "NS", "BS"], M: ["M"] };
 const URL_LASTS_MS = 60000;
 const CELL = /(?:"([^"]*(?:""[^"]*)*)"|([^",\r\n][^,\r\n]*)?)(,|\r\n|\n|\r|$)/y;
 
@@ -20,6 +21,26 @@ export const jsonLines = (items) => items.map((item) => `${JSON.stringify(item)}
 
 /** @param {string} text @returns {string} */
 const csvCell = (text) => /[",;\t\r\n]|^\s|\s$/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
+
+// Whether a map could be taken for DynamoDB JSON. It does not look at the content.
+/** @param {object} map @returns {boolean} */
+function hasTypedForm(map) {
+  const [[name, value] = [], ...more] = Object.entries(map);
+  return more.length === 0 && Boolean(value) && Boolean(TYPED_FORMS[typeOf(value)]?.includes(name));
+}
+
+// JSON with the marks of partition/model/json_marks.h.
+/** @param {object} value @returns {string} */
+function markedJson(value) {
+  const [[type, content]] = Object.entries(value);
+  if (type === "S") return quoted(content);
+  if (type === "N" || type === "BOOL") return String(content);
+  if (type === "NULL") return "null";
+  if (type === "L") return `[${content.map(markedJson)}]`;
+  if (type !== "M") return `{"fastpath:${type}":${visible(JSON.stringify(content))}}`;
+  const map = `{${Object.entries(content).map(([name, part]) => `${quoted(name)}:${markedJson(part)}`)}}`;
+  return hasMarkName(content) || hasTypedForm(content) ? `{"fastpath:M":${map}}` : map;
+}
 
 // Whether a cell is a map, list or set, as a download writes them.
 /** @param {string} cell @returns {boolean} */
@@ -60,7 +81,7 @@ function csvColumn(name, values, { expiry, described }) {
     (type === "S" ? !values.some(({ S }) => looksLikeValue(S)) : ["N", "BOOL"].includes(type));
   const oddName = NEEDS_APOSTROPHE.test(name) || /^[\s\u200b{[]|[\s\u200b]$/.test(name);
   const bare = guessable && !oddName && !TYPED_HEADING.test(name) && !values.map(textOf).some(escapes);
-  const cell = (value) => escapes(textOf(value)) ? `'${textOf(value)}` : textOf(value) ?? plain(value).replace(/\n */g, "");
+  const cell = (value) => escapes(textOf(value)) ? `'${textOf(value)}` : textOf(value) ?? markedJson(value);
   return { heading: bare ? name : `${oddName ? "'" : ""}${name}:${type}`, cell };
 }
 

@@ -131,19 +131,20 @@ function nameThePage(page, table) {
   Object.assign(byId("heading"), { textContent: name, hidden: mustSignIn() || Boolean(table) }); // A table's page has its own.
 }
 
-// Without a majority, calls fail only at their deadlines. The nodes tell the reason much earlier.
-async function explainWait(visit) {
-  const outage = await survey().then(outageOf, () => "");
-  if (!outage || !visit.current() || view.firstChild) return;
-  view.append(el("p.empty.bad", { role: "status" }, `This page waits for the cluster, where ${outage}. `, link("overview", {}, "See the overview")));
-}
-
-// Each page gives the date of its own figures.
+// Shows the page that `read` returns. Each page gives the date of its own figures.
 async function load(read, visit) {
-  const slow = setTimeout(() => visit.current() && explainWait(visit), SLOW_MS);
-  const content = await visit.attempt(read);
+  let content;
+  // Without a majority, calls fail only at their deadlines. The nodes tell the reason much earlier.
+  const slow = setTimeout(async () => {
+    const outage = visit.current() && await survey().then(outageOf, () => "");
+    if (!outage || content || !visit.current()) return;
+    view.prepend(el("p.empty.bad", { role: "status" }, `The cluster is not available: ${outage}. `, link("overview", {}, "See the overview")));
+  }, SLOW_MS);
+  content = await visit.attempt(read);
   clearTimeout(slow);
-  if (visit.current()) view.replaceChildren(content ?? el("p.empty", button("Try again", show)));
+  if (!visit.current()) return;
+  if (content) view.replaceChildren(content);
+  else view.append(el("p.empty", button("Try again", show)));
 }
 
 function show() {

@@ -67,7 +67,8 @@ export const backupSteps = {
   async "a table is restored to a second, also after its deletion"() {
     await windowReaches(Date.now() + 1000);
     await pressIn("Point-in-time recovery", /^billson/, "Restore");
-    for (const [time, refusal] of [["2027-02-30 10:00:00", "That is no time"], ["2020-01-01 10:00", /outside the window. Choose a second from [\d-]+ [\d:]+ to/]]) {
+    for (const [time, refusal] of [["2027-02-30 10:00:00", "That is no time"],
+      ["2020-01-01 10:00", /outside the window. Choose a second from [\d-]+ [\d:]+ to/]]) {
       await type(field("Time (UTC)"), time);
       await press("Restore");
       await refused(refusal);

@@ -4,7 +4,8 @@ import { type } from "../person.js";
 import { column, download, fastpath, field, page, picture, press, put, refused, sees, stored, upload, visit } from "./driver.js";
 
 const PRICES = [{ N: "150" }, { N: "3000" }, { S: "2" }, { S: "3000" }];
-const PARTS = PRICES.map((price, n) => ({ shop: { S: "1003" }, no: { N: `${n}` }, rank: { S: `${100 + n}` }, mail: { S: `u${n}@x.org` }, price }));
+const PARTS = PRICES.map((price, n) =>
+  ({ shop: { S: "1003" }, no: { N: `${n}` }, rank: { S: `${100 + n}` }, mail: { S: `u${n}@x.org` }, price }));
 
 const find = (parameters, ...filters) => visit("items", { table: "parts", ...parameters,
   filters: JSON.stringify(filters.map(([name, is, value = "", end]) => ({ name, is, type: "", value, end }))) });
@@ -76,7 +77,8 @@ export const keySteps = {
     await press("Add items");
     await sees("#notice", "Added 1 of 1");
     assert.deepEqual(stored("by_mail").find(({ v }) => v).v, { L: [{ NS: ["1"] }, { B: "AP8=" }, { M: { "fastpath:B": { N: "1" } } }] });
-    for (const [text, problem] of [["mail,n\na,1\nmail,n\nb,2\n", "Row 3 of the file repeats"], ['mail,v\na,"[{""S"":""x""}]"\n', "DynamoDB JSON"]]) {
+    for (const [text, problem] of [["mail,n\na,1\nmail,n\nb,2\n", "Row 3 of the file repeats"],
+      ['mail,v\na,"[{""S"":""x""}]"\n', "DynamoDB JSON"]]) {
       await upload(text);
       await press("Add items");
       await refused(problem);

@@ -113,7 +113,7 @@ export const matchSteps = {
     const lines = await download("jsonl");
     await search("sales", ["total", "LT", "5"]);
     const csv = await download("csv");
-    assert.deepEqual(csv.split("\r\n").sort(), ["", 'c0,"{""city"": ""Köln""}",0,AP8=,test,"<<""web"">>",0',
+    assert.deepEqual(csv.split("\r\n").sort(), ["", 'c0,"{""city"":""Köln""}",0,AP8=,test,"{""fastpath:SS"":[""web""]}",0',
       "id,address:JSON,code:S,seal:B,status:S,tags:JSON,total", `odd,,,,"'=1+1,""x""\n",,-${DIGITS}`]);
     fastpath("table create laptop --partition-key id:S");
     await visit("items", { table: "laptop" });

@@ -46,8 +46,8 @@ export const pairSteps = {
     await shows("needs attention", /is repairing: a column/, mapping({ state: { S: "filling" }, repair: { S: "a column has changed" } }));
     await shows("needs attention", /2 of about 5 rows/, mapping({ state: { S: "filling" }, rows: { N: "2" }, expected: { N: "5" } }));
     await shows("needs attention", /is stopped: its table is gone. What to do.*rows set aside: 1. What to do.*Last error of orders.*do: this/,
-      mapping({ state: { S: "stopped" }, reason: { S: "its table is gone" } }), status({ errors: list(recentError("orders", "it failed. What to do: this")) }),
-      record("aside/orders/id=7", { mapping: { S: "orders" } }));
+      mapping({ state: { S: "stopped" }, reason: { S: "its table is gone" } }), record("aside/orders/id=7", { mapping: { S: "orders" } }),
+      status({ errors: list(recentError("orders", "it failed. What to do: this")) }));
     await picture("pair-troubled");
     await visit("items", { table: "orders" });
     await sees(".banner", "its mapping orders is stopped");

@@ -5,9 +5,10 @@ import { choose, type } from "../person.js";
 import { DIGITS, byId, closed, download, fastpath, field, justBefore, loseAnswer, page, picture, press, put, refused, search, sees, stored,
   upload, visit } from "./driver.js";
 
-const TEXTS = ["", " ", "007", "true", "5", "1,234", "=1+1", "+49", "'a", "null", '{"a": 1}', '"q"', "a,b;c\r\nd", "<<1>>"].map((S) => ({ S }));
+const TEXTS = ["", " ", "007", "true", "5", "1,234", "=1+1", "+49", "'a", "null", '{"a": 1}', '"q"', "a,b;c\r\nd", "<<1>>", "mixed",
+  "mixed:S", "(2 rows)", ":--"].map((S) => ({ S }));
 const OTHERS = [{ N: "5" }, { N: `-${DIGITS}` }, { BOOL: true }, { NULL: true }, { B: "" }, { B: "+/8=" }, { SS: ["a"] }, { NS: ["1", "2"] },
-  { BS: ["AP8="] }, { M: { N: { S: "7" } } }, { L: [{ S: "a\n b" }, { B: "AP8=" }] }];
+  { BS: ["AP8="] }, { M: { N: { S: "7" } } }, { L: [{ S: "a\n b" }, { B: "AP8=" }] }, { M: { a: { NULL: true }, "fastpath:B": { S: "x" } } }];
 // Each value is alone in one column, and among all others in another.
 const AWKWARD = [...TEXTS, ...OTHERS].map((value, n) => ({ id: { S: `-${n}` }, [`own${n}`]: value, mixed: value, " =odd:N": { S: "x" } }));
 const numbered = (length, more = () => ({})) => Array.from({ length }, (_, n) => ({ id: { S: `k${n}` }, ...more(n) }));
