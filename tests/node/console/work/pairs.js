@@ -71,6 +71,7 @@ export const pairSteps = {
     await visit("pair", { table: "drafts" });
     await sees("tr", /^draftsnot known–––$/);
     fastpath('item delete fastpath_pair --key "shop/mapping/drafts"');
+    fastpath("table delete drafts");
   },
   async "the list of tables marks one whose mapping stops"() {
     put("fastpath_pair", status(), mapping());
