@@ -32,7 +32,8 @@ SOURCE_ENDINGS = (".cc", ".h", ".proto", ".py", ".sh", ".md", ".cmake")
 FOREIGN = {"--force-new-cluster", "LeadingKeys", "NullMetricsFactory", "PodTopologyLabelsAdmission",
            "aws_appautoscaling_target", "endpointOverride", "synchronized_standby_slots",
            "ignore_slots", "synchronous_mode", "synchronous_mode_strict", "max_standby_streaming_delay",
-           "orders_v2", "seed_N", "gateway.keys", "fastpathd ready", "DeleteObject", "GetObject", "ListBucket",
+           "orders_v2", "seed_N", "failed_seed_N", "shrunk_seed_N",
+           "gateway.keys", "fastpathd ready", "DeleteObject", "GetObject", "ListBucket",
            "PutObject", "KMSMasterKeyArn", "kms_key_arn", "ReplicationLatency", "global_table_witness",
            "BatchSize", "BisectBatchOnFunctionError", "FilterCriteria", "MaximumBatchingWindowInSeconds",
            "MaximumRecordAgeInSeconds", "MaximumRetryAttempts", "ReportBatchItemFailures", "SCHED_BATCH", "schemaFilter",
@@ -40,7 +41,7 @@ FOREIGN = {"--force-new-cluster", "LeadingKeys", "NullMetricsFactory", "PodTopol
            "log/END"}
 # cluster/manual/operate/UPGRADING.md names these of the last release.
 FOREIGN |= {"SetHazardHandler", "primitives/hazards.h", "fastpath_repeated_ids_undecided", "fastpath cluster enable-splits",
-            "EnableSplits", "old_index_layout", "--old-index-layout", "indexes_left"}
+            "EnableSplits", "old_index_layout", "--old-index-layout", "indexes_left", "FastpathPairReplacedDrafts"}
 
 
 @functools.cache

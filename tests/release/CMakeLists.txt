@@ -33,7 +33,7 @@ fastpath_needs(release_drivers_node PACKAGES javascript)
 fastpath_needs(release_data release_data_sample release_pair release_running release_names ${FASTPATH_WITH_PAIR})
 fastpath_needs(release_splits PROGRAMS release_split_program)
 
-# The step of UPGRADING.md for a call of Publish without a tag.
+# The step of cluster/manual/operate/UPGRADING.md for a call of Publish without a tag.
 file(READ 2027-01-08/programs/structs.cc structs)
 string(REPLACE [[{{"body", "draft"}}}]] [[{{"body", "draft"}}, .draft_tag = hybrid::kNewestDraft}]] structs "${structs}")
 file(GENERATE OUTPUT structs_upgraded.cc CONTENT "${structs}")

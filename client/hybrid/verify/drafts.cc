@@ -12,11 +12,11 @@
 #include "client/hybrid/rows/entity_table.h"
 #include "client/hybrid/rows/items.h"
 #include "client/hybrid/rows/row_ids.h"
+#include "client/hybrid/verify/draft_casts.h"
 #include "client/hybrid/verify/rows.h"
 #include "client/hybrid/workers/stop.h"
 #include "client/hybrid/workers/throttle.h"
 #include "client/hybrid/workers/worker.h"
-#include "client/hybrid/write_behind/draft_casts.h"
 #include "client/pages.h"
 
 namespace fastpath::hybrid {

@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "client/hybrid/write_behind/draft_casts.h"
+#include "client/hybrid/verify/draft_casts.h"
 #include "client/hybrid/write_behind/ended_table.h"
 #include "client/hybrid/write_behind/row_statements.h"
 

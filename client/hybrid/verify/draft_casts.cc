@@ -1,4 +1,4 @@
-#include "client/hybrid/write_behind/draft_casts.h"
+#include "client/hybrid/verify/draft_casts.h"
 
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/postgres/catalog.h"
