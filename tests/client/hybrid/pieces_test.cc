@@ -185,7 +185,7 @@ TEST(Advice, KnowsWhatPeopleMeetFirst) {
               HasSubstr("read-only off"));
   EXPECT_THAT(Advice("25006", "fastpath-pair: writes to a are paused while its leader changes"),
               HasSubstr("fastpath-pair mode"));
-  EXPECT_THAT(Advice("42501", "permission denied for table orders"), HasSubstr("GRANT SELECT"));
+  EXPECT_THAT(Advice("42501", "permission denied for table orders"), HasSubstr("pair check"));
   for (const char* words : {"FATAL:  must be superuser or replication role to start walsender",
                             "FATAL:  permission denied to start WAL sender",
                             "permission denied to use replication slots"}) {
