@@ -17,7 +17,9 @@
 namespace fastpath::hybrid {
 namespace {
 
-// Only the function names columns, so they can still be retyped, renamed and dropped. Its first
+// Write-behind passes, but the statements of its triggers do not.
+//
+// Only the function names columns, so they can still be retyped, renamed and dropped. Its inner
 // block then fails, and the loop finds the columns as they are now.
 //
 // Stored bytes are compared, since some types have no equality. ORMs respell JSON and numerics, so
@@ -27,6 +29,8 @@ namespace {
 constexpr char kDraftGuardBody[] = R"(
 DECLARE draft record; same boolean;
 BEGIN
+  IF @current_setting('fastpath.write_behind', true) IN ('drafts', 'rows')
+      AND @pg_trigger_depth() = 1 THEN RETURN NEW; END IF;
   BEGIN
     IF TG_OP = 'INSERT' THEN
       NEW.{id} := @gen_random_uuid();
@@ -68,12 +72,10 @@ BEGIN
   RETURN NEW;
 END)";
 
-// Write-behind skips it, but the statements of its triggers do not. It is not enabled ALWAYS, since
-// a logical replica has to take the rows as they come.
+// It has no WHEN, which PostgreSQL would parse for each statement at more than the function's cost.
+// It is not enabled ALWAYS, since a logical replica has to take the rows as they come.
 constexpr char kDraftGuardTrigger[] = R"(CREATE OR REPLACE TRIGGER {name}
   BEFORE INSERT OR UPDATE ON {table} FOR EACH ROW
-  WHEN (pg_catalog.pg_trigger_depth() > 0 OR
-    COALESCE(pg_catalog.current_setting('fastpath.write_behind', true), '') NOT IN ('drafts', 'rows'))
   EXECUTE FUNCTION {function}({arguments});
 ALTER TABLE {table} ENABLE TRIGGER {name};)";
 
