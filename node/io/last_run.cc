@@ -15,11 +15,14 @@ constexpr char kLastRunFile[] = "/LAST_RUN";
 constexpr int64_t kDayOfGap_s = 86'400;
 constexpr int64_t kBelievedGap_s = 367 * kDayOfGap_s;  // A leap year, and the file's age.
 
+// The time stands twice, so that damage cannot pass for another time.
+std::string TextOfLastRun(int64_t time_s) { return absl::StrCat(time_s, " ", time_s, "\n"); }
+
 std::optional<int64_t> ReadLastRun(const std::string& data) {
   int64_t time_s = 0;
-  const absl::StatusOr<std::string> text = ReadTextFile(data + kLastRunFile);
-  if (!text.ok() || !absl::SimpleAtoi(*text, &time_s) || time_s < 0) return std::nullopt;
-  return time_s;
+  const std::string text = ReadTextFile(data + kLastRunFile).value_or("");
+  const bool read = absl::SimpleAtoi(text.substr(0, text.find(' ')), &time_s) && time_s >= 0;
+  return read && text == TextOfLastRun(time_s) ? std::optional(time_s) : std::nullopt;
 }
 
 }  // namespace
@@ -38,7 +41,7 @@ void NoteLastRun(const std::string& data, int64_t now_s) {
   if (ReadLastRun(data) >= now_s) return;
   const std::string path = data + kLastRunFile, draft = path + ".new";
   std::ofstream file(draft);
-  file << now_s << '\n';
+  file << TextOfLastRun(now_s);
   file.close();
   if (!file || std::rename(draft.c_str(), path.c_str()) != 0) std::remove(draft.c_str());
 }

@@ -1,6 +1,7 @@
 // The file LAST_RUN in a data folder has the time at which the node last ran, in seconds since
-// 1970. It may be a day old. A restarted node believes its clock, and items expire by it for good.
-// So a node does not start after a gap that is too long for a shutdown, until the file is removed.
+// 1970, twice. It may be a day old. A restarted node believes its clock, and items expire by it for
+// good. So a node does not start after a gap that is too long for a shutdown, until the file is
+// removed.
 //
 // Threads: blocks in the caller's.
 #pragma once

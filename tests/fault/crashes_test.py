@@ -69,6 +69,8 @@ class Crashes(WithNodes):
             start_after(1120)
         (self.node.data / "LAST_RUN").unlink()
         start_after(1120)
+        os.truncate(self.node.data / "LAST_RUN", 5)  # The rest is no time long ago.
+        start_after(1120)
 
     def end_in_apply(self, bug, times):
         self.node.call("DeleteItem", Key=key_of(0), **planted(bug))

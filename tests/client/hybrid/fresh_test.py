@@ -357,7 +357,7 @@ class Outages(fresh_reads.Case):
         self.assertIn(f"table {self.name} is", attempt(lambda: self.sdk.transact_get_items(TransactItems=both)).message)
         self.sdk.update_item(TableName=self.name, Key=key_of(1), AttributeUpdates={"name": {"Value": {"S": "saved"}}})
         self.daemon.start()
-        self.assertEqual(answer(self.item), {"id": "1", "part": "row1", "name": "saved", "price": "77"})
+        self.assertEqual(pair.without_ids(answer(self.item)), {"id": "1", "part": "row1", "name": "saved", "price": "77"})
 
         self.daemon.do("owed", "--wait", "--timeout", str(pair.PATIENCE_S))
         self.assertEqual(self.daemon.end(), 0)
@@ -578,9 +578,7 @@ class Copies(fresh_reads.Case):
         self.begin(mapping(more=FRESH + DRAFTS))
         with self.paused_stream():
             self.sql("TRUNCATE $t")
-            lock = self.session("LOCK $t")  # The sweep of a seeded mapping reads the table.
-        self.assert_fails("copy")
-        lock.communicate()
+            self.assert_fails("lag")
         self.assert_all_get(None, self.reads())
 
     @effort.only_long

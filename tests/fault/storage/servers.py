@@ -73,7 +73,8 @@ class Server(NodeProcess, CommandLine):
         staged.replace(self._orders)
 
     def calls(self):
-        return read_trace(self._trace)
+        """The trace lacks the writes of LAST_RUN, which the node can do without."""
+        return [call for call in read_trace(self._trace) if "LAST_RUN" not in call.path]
 
     def has_met_its_fault(self):
         return any(call.failed for call in self.calls())

@@ -22,8 +22,9 @@ class Recording:
 
 
 def contents_of(root):
-    """The ballast has only a size, which the trace leaves out."""
-    return {file.relative_to(root): file.is_file() and file.read_bytes() for file in root.rglob("*") if file.suffix != ".ballast"}
+    """The trace leaves out LAST_RUN, and the ballast, which has only a size."""
+    return {file.relative_to(root): file.is_file() and file.read_bytes() for file in root.rglob("*")
+            if file.suffix != ".ballast" and file.stem != "LAST_RUN"}
 
 
 class Stage:

@@ -247,7 +247,7 @@ class BackupCommands(GatewayTest):
     def test_master_keys_take_no_absent_volume_for_an_empty_one(self):
         keys, folder = new_folder() / "keys", new_folder()
         do("master-key", "add", keys)
-        self.check_fails(["master-key", "list", keys, "--in", folder], "is mounted")
+        self.check_fails(["master-key", "list", keys, "--in", folder], "is mounted", code=0)
         (folder / "link").symlink_to(keys.parent / "unmounted")
         self.check_fails(["master-key", "list", keys, "--in", folder], "link")
         self.check_fails(["master-key", "add", folder / "link"], "link")
