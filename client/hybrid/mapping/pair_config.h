@@ -106,7 +106,7 @@ struct Mapping {
   // With drafts, these columns tell which row it is, and which save it has.
   std::string row_id = kRowIdColumn;
   std::string draft_version = kDraftVersionColumn;
-  std::vector<std::string> id_columns_of_table = {};  // Of all mappings with this `from`.
+  std::vector<std::string> id_columns_of_table = {};  // All mappings of `from` add theirs.
 
   const std::string& ttl_attribute() const { return ttl ? ttl->attribute : expires; }
   std::string FreshPair() const { return fresh ? pair : ""; }  // As its table must have it.

@@ -17,6 +17,8 @@ GATE = """CREATE OR REPLACE FUNCTION public.gated(n int) RETURNS int IMMUTABLE L
     $$ BEGIN WHILE NOT pg_try_advisory_xact_lock_shared(1) LOOP PERFORM pg_sleep(0.05); END LOOP; RETURN n; END $$;
     CREATE OR REPLACE FUNCTION public.gate() RETURNS trigger LANGUAGE plpgsql AS
     $$ BEGIN NEW.id = public.gated(NEW.id); RETURN NEW; END $$;"""
+BUSY_SESSIONS = """SELECT count(*) FROM pg_stat_activity
+    WHERE backend_type = 'client backend' AND xact_start IS NOT NULL AND pid <> pg_backend_pid()"""
 HOLD_GATE = "DO $$ BEGIN PERFORM pg_advisory_xact_lock(1); END $$"
 
 
@@ -40,7 +42,12 @@ class Neighbours(served.Case):
         self.assert_equal("$t_near")
 
     def behind_the_daemons_back(self, sql, lock):
-        pair.support.suspend(self.daemon.process.pid)
+        def suspends_without_locks():  # A suspended read would hold up TRUNCATE and LOCK for ever.
+            self.daemon.signal(signal.SIGCONT)
+            pair.eventually("the daemon's reads end", lambda: self.sql(BUSY_SESSIONS) == "0")
+            pair.support.suspend(self.daemon.process.pid)
+            return self.sql(BUSY_SESSIONS) == "0"
+        pair.eventually("the daemon is suspended outside of a transaction", suspends_without_locks)
         self.sql(sql)
         session = self.session(lock)
         self.daemon.signal(signal.SIGCONT)

@@ -122,7 +122,7 @@ class TlsAndS3(WithNodes):
         install()
         own = PACKAGES / "tls_s3"  # Another suite may be copying or reading the driver.
         shutil.copytree(HERE / "work", own / "work", dirs_exist_ok=True)
-        for file in (HERE / "tls_s3.test.js", PACKAGES / "axe.js", PACKAGES / "person.js"):
+        for file in (PACKAGES / "axe.js", PACKAGES / "person.js"):
             shutil.copy(file, own)
         bucket, key, trust = s3.new_bucket(), self.admin_key(), {"FASTPATH_TLS_CA": str(self.folder / "ca.crt")}
         (self.folder / "node.toml").write_text(f'[backup]\nfolder = "s3://{bucket}/site"\n{s3_section(s3.url, self.folder)}')
@@ -130,7 +130,7 @@ class TlsAndS3(WithNodes):
         first = self.start("1", "--groups=1", *flags, kind=TlsNode, **trust)
         others = [self.start(name, f"--seed={first.address('peer')}", *flags, kind=TlsNode, **trust) for name in "23"]
         first.fastpath("--key-file", key, "--timeout", str(TIMEOUT_S), "cluster", "wait", "--nodes", "3")
-        subprocess.run(["node", own / "tls_s3.test.js"], check=True, env={
+        subprocess.run(["node", own / "work" / "tls_s3.test.js"], check=True, env={
             **os.environ, **trust, "FASTPATH_BIN": BIN, "FASTPATH_ENDPOINTS": first.endpoint, "FASTPATH_KEY_FILE": key,
             "CHROMIUM": shutil.which("chromium"), "CONSOLE": first.address("http"), "OTHER_CONSOLE": others[0].address("http"),
             "OTHER_PID": str(others[0].process.pid)})

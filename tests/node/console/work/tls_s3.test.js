@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after, test } from "node:test";
-import { type } from "./person.js";
-import { browser, closed, fastpath, field, page, picture, press, put, sees, signIn, stored, visit } from "./work/driver.js";
+import { type } from "../person.js";
+import { browser, closed, fastpath, field, page, picture, press, put, sees, signIn, stored, visit } from "./driver.js";
 
 const { FASTPATH_KEY_FILE, OTHER_CONSOLE, OTHER_PID } = process.env;
 const KEY = readFileSync(FASTPATH_KEY_FILE, "utf8").trim();
