@@ -423,7 +423,7 @@ class Process {
     resumer_->Follow(*node_);
     std::vector<std::string> warnings = archivers_->report().warnings;
     WarnOfBackupJobs(*node_, clock_, warnings);
-    node_->SetArchiveWarnings(std::move(warnings));
+    node_->SetArchiveNews(std::move(warnings), archivers_->report().troubles);
     executor_.At(clock_.Monotonic() + kArchiveWatch_us, [this] { WatchArchives(); });
   }
 

@@ -121,8 +121,9 @@ class Node {
 
   void NoteNewCertificate();  // After SetTls. Open connections still have the old one.
 
-  void SetArchiveWarnings(std::vector<std::string> warnings) {
+  void SetArchiveNews(std::vector<std::string> warnings, std::map<uint32_t, std::string> troubles) {
     metrics_.archive_warnings = std::move(warnings);
+    metrics_.archive_troubles = std::move(troubles);
   }
 
   bool built() const { return server_ != nullptr; }  // The views below need it.

@@ -109,6 +109,7 @@ void TableAdmin::CreateOrDelete(const api::Request& request, const api::AuditEnt
 
 void TableAdmin::ChangeNamed(const api::Request& request, const api::AuditEntry& audit,
                              ReplyDone done) {
+  if (request.has_delete_table() && RefusedForArchive(request.delete_table().name(), done)) return;
   const std::optional<api::RegionRequest> part = regions_->PartOf(request);
   if (!part) return ChangeHere(request, audit, std::move(done));
   if (!partition::FullyKnownTree(*part)) return Refuse(done, api::UNIMPLEMENTED, kUnknownField);
@@ -128,6 +129,15 @@ void TableAdmin::ChangeNamed(const api::Request& request, const api::AuditEntry&
   };
   regions_->ServePart(*part, audit, DeadlineOf(request, *env_.clock),
                       lifetime_.Guard(std::move(served)));
+}
+
+bool TableAdmin::RefusedForArchive(const std::string& name, ReplyDone& done) {
+  const auto& tables = directory_->Base().tables();
+  const auto table = std::ranges::find(tables, name, &api::Table::name);
+  if (table == tables.end() || table->state() == api::DELETING) return false;
+  const std::optional<partition::Refusal> refusal = meta_->CheckArchiveOf(*table);
+  if (refusal) Refuse(done, refusal->code, refusal->message);
+  return refusal.has_value();
 }
 
 void TableAdmin::ChangeHere(const api::Request& request, const api::AuditEntry& audit,

@@ -62,6 +62,7 @@ class TableAdmin {
   // The same, but it spares the other regions of a global table.
   void ChangeHere(const api::Request& request, const api::AuditEntry& audit, ReplyDone done);
   void ChangeThat(const api::Request& request, const api::AuditEntry& audit, ReplyDone done);
+  bool RefusedForArchive(const std::string& name, ReplyDone& done);
   bool RefusedUnlessAllKnow(const Feature& feature, ReplyDone& done);
   // If the answer shows a table that enforces its budget, it waits for the nodes to learn of that.
   ReplyDone OnceBudgetIsKnown(ReplyDone done);

@@ -49,6 +49,7 @@ bool Census::Take(const peer::Report& report) {
   node.returning_until = returns ? now + kReturning_us : before.returning_until;
   node.busy_percent = report.busy_percent();
   node.served.assign(report.served().begin(), report.served().end());
+  node.archives.assign(report.archives().begin(), report.archives().end());
   for (const raft::GroupId id : before.led) {
     if (groups_[id].leader == from) groups_[id].leader = 0;
   }
@@ -74,6 +75,15 @@ bool Census::Take(const peer::Report& report) {
   }
   return changed || node.led != before.led || node.resting != before.resting ||
          node.slow != before.slow;
+}
+
+std::string Census::TroubleOfArchive(uint32_t journal) const {
+  for (const auto& [id, node] : nodes_) {
+    const auto trouble = std::ranges::find(node.archives, journal, &peer::ArchiveTrouble::journal);
+    if (trouble != node.archives.end() && Live(id))
+      return absl::StrCat("node ", id, " ", trouble->warning());
+  }
+  return "";
 }
 
 void Census::Weigh() {

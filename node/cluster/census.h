@@ -46,6 +46,8 @@ class Census {
   // The requests of the last second: one entry for each live node and group that it has served.
   std::vector<const peer::GroupLoad*> Served() const;
   bool Live(raft::NodeId node) const;
+  // A live node's warning about the archive of this journal, as "node 3 ...". Empty: none has one.
+  std::string TroubleOfArchive(uint32_t journal) const;
   Micros began() const { return began_; }
   Micros last_arrival() const { return last_arrival_; }  // Of a node that is new, or back.
   uint64_t requests_per_second() const { return requests_per_second_; }
@@ -61,6 +63,7 @@ class Census {
     uint32_t busy_percent = 0;
     std::vector<raft::GroupId> led;
     std::vector<peer::GroupLoad> served;
+    std::vector<peer::ArchiveTrouble> archives;
   };
 
   placement::Node Describe(const api::Node& node, const partition::StateMachine& meta) const;

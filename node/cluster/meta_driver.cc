@@ -240,6 +240,17 @@ void MetaDriver::Drive() {
 
 // --------------------------------------------------------------------- tables
 
+std::optional<partition::Refusal> MetaDriver::CheckArchiveOf(const api::Table& table) {
+  if (table.recovery_days() == 0 || Meta() == nullptr) return std::nullopt;
+  const std::string trouble = census_->TroubleOfArchive(table.journal().space());
+  if (trouble.empty()) return std::nullopt;
+  return partition::Refusal{
+      api::INVALID,
+      absl::StrCat("table ", table.name(), " is not deleted, because its archive would lack its ",
+                   "last writes: ", trouble, ". To delete it without them, first run `fastpath ",
+                   "table update ", table.name(), " --recovery off`")};
+}
+
 std::optional<partition::Refusal> MetaDriver::CheckGroupsKnow(uint32_t version) {
   const Replica* meta = Meta();
   if (meta == nullptr) return partition::Refusal{api::NOT_READY, "meta's leader is new"};

@@ -37,6 +37,8 @@ class MetaDriver {
   // Refuses a change that a group could not apply yet. UNIMPLEMENTED: a node has an older program.
   // NOT_READY: a group has not reported the version, or this node does not lead meta.
   std::optional<partition::Refusal> CheckGroupsKnow(uint32_t version);
+  // Refuses the deletion of a table whose archive would not get its last writes.
+  std::optional<partition::Refusal> CheckArchiveOf(const api::Table& table);
   // Meta's role or state changed.
   void Changed();
   void Tick();

@@ -116,6 +116,11 @@ void Reporter::Fill(peer::Report& report) {
   budgets_->Fill(report);
   rider_.fill(report);
   report.set_strained(env_.background->strained());
+  for (const auto& [journal, warning] : env_.metrics->archive_troubles) {
+    peer::ArchiveTrouble* trouble = report.add_archives();
+    trouble->set_journal(journal);
+    trouble->set_warning(warning);
+  }
   const Micros now = env_.clock->Monotonic();
   const bool pauses = now < next_map_ && !directory_->ExpectsSplit();
   report.set_map_version(pauses ? UINT64_MAX : directory_->version());

@@ -5,6 +5,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -113,9 +114,10 @@ struct Metrics {
   uint64_t tombstones_dropped = 0;
 
   uint64_t repeated_ids = 0;  // First attempts with the invocation id and body of an earlier one.
-  // These two are as of the last second.
+  // These three are as of the last second.
   api::TlsStatus tls;
   std::vector<std::string> archive_warnings;
+  std::map<uint32_t, std::string> archive_troubles;  // By journal. See peer.ArchiveTrouble.
 
   uint64_t vector_cache_bytes = 0;
   uint64_t vector_loads = 0;

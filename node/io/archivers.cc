@@ -305,7 +305,7 @@ void Archivers::Follow(const Node& node, Clock& clock) {
   }
   for (const auto& [journal, job] : archivers_) {
     // The archive of an earlier table with this name says nothing about the present one.
-    if (journals.contains(journal)) Report(*job, clock);
+    if (journals.contains(journal)) Report(journal, *job, clock);
   }
   LimitArchiveWarnings(report_.warnings);
   if (has_folder) {
@@ -314,7 +314,9 @@ void Archivers::Follow(const Node& node, Clock& clock) {
     report_.warnings.emplace_back(
         "cannot archive the tables with point-in-time recovery: give all nodes the same "
         "backup.folder");
+    for (const uint32_t journal : journals) report_.troubles[journal] = report_.warnings.back();
   }
+  for (auto& [journal, warning] : report_.troubles) warning = client::backup::AsUtf8(warning);
 }
 
 void Archivers::StartArchiver(const Node& node, const api::Table& table, Micros now,
@@ -327,6 +329,7 @@ void Archivers::StartArchiver(const Node& node, const api::Table& table, Micros 
     report_.warnings.push_back(absl::StrCat("does not archive table ", table.name(),
                                             ", since it has its limit of ", kArchiversLimit,
                                             " archivers: switch recovery off for some tables"));
+    report_.troubles[table.journal().space()] = report_.warnings.back();
     return;
   }
   const uint64_t fence = FenceOfArchiver(replica->raft().term(), ++starts_);
@@ -351,7 +354,7 @@ void Archivers::FollowKeeper(const Node& node, std::set<uint32_t> journals, Micr
   report_.warnings.insert(report_.warnings.begin(), warnings.begin(), warnings.end());
 }
 
-void Archivers::Report(const Job& job, Clock& clock) {
+void Archivers::Report(uint32_t journal, const Job& job, Clock& clock) {
   const Job::News news = job.news();
   const auto now_s = static_cast<uint64_t>(clock.Wall() / kSecond_us);
   const Micros working = clock.Monotonic() - std::max(job.began(), waits_until_);
@@ -363,6 +366,7 @@ void Archivers::Report(const Job& job, Clock& clock) {
   const auto warn = [&](const std::string& trouble, const char* usual) {
     report_.warnings.push_back(absl::StrCat(trouble, " the archive of table ", job.table(), ": ",
                                             news.problem.ok() ? usual : news.problem.message()));
+    report_.troubles[journal] = report_.warnings.back();
   };
   // After a restart, the predecessor's state is old, and groups may still elect their leaders.
   const bool passing =
@@ -378,6 +382,8 @@ void Archivers::Report(const Job& job, Clock& clock) {
          "see \"An archive is behind\" in RUNBOOK.md");
   } else if (!begun && (age_s > kArchiveBehind_s || (!news.problem.ok() && !settling))) {
     warn("has no restorable time in", "it has no complete backup");
+  } else if (!passing) {  // One failed step deserves no warning yet.
+    report_.troubles[journal] = absl::StrCat("cannot write it: ", news.problem.message());
   }
 }
 

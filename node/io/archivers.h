@@ -28,7 +28,8 @@ struct ArchiveReport {
   std::map<std::string, uint64_t> ages_s;
   uint64_t failures = 0;  // These two count since the node's start.
   uint64_t gaps = 0;
-  std::vector<std::string> warnings;  // As in api.StatusResult.
+  std::vector<std::string> warnings;         // As in api.StatusResult.
+  std::map<uint32_t, std::string> troubles;  // By journal. See peer.ArchiveTrouble.
 };
 
 class Archivers {
@@ -58,7 +59,7 @@ class Archivers {
   // Does nothing unless this node has the duty, and no archiver for the table.
   void StartArchiver(const Node& node, const api::Table& table, Micros now, const End& last_end);
   void FollowKeeper(const Node& node, std::set<uint32_t> journals, Micros now);
-  void Report(const Job& job, Clock& clock);
+  void Report(uint32_t journal, const Job& job, Clock& clock);
 
   const std::unique_ptr<Shared> shared_;
   std::map<uint32_t, std::unique_ptr<Job>> archivers_;  // By the space of their journal.
