@@ -10,6 +10,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <utility>
@@ -44,6 +45,9 @@ struct OwedRow {
   std::string row = {};
   uint64_t saved = 0;
   std::vector<EndedDrafts> ended = {};  // Keep them before any receipt. A row may have only these.
+  // The drafts that this save has not changed, with the last version that may have. A row that has
+  // that version or a higher one keeps the draft's column.
+  std::map<std::string, uint64_t> older = {};
 };
 
 struct OwedPage {

@@ -265,6 +265,8 @@ Result<OwedPage> OwedPageOf(const Answer& answer, const std::string& table) {
                          .refusal = proto.refusal(),
                          .row = proto.row(),
                          .saved = proto.saved()});
+    for (const api::Owed::Older& draft : proto.older())
+      page.rows.back().older[draft.name()] = draft.saved();
     for (const api::Owed::Ended& ended : proto.ended()) {
       values = model::DecodeItem(ended.values());
       if (!values.ok()) return Unreadable(Outcome::kRefused, values.status());

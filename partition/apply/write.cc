@@ -25,9 +25,11 @@ namespace fastpath::partition {
 
 namespace {
 
+constexpr uint64_t kLeastVectorWriteBytes = 1024;
+
 // Whether a source may have given items invalid index keys. Clients can still write such items.
 bool HasUnfitKeys(const api::Table& table, uint32_t version) {
-  return table.fence_space() != 0 && !table.indexes().empty() && version >= kUnfitKeysVersion;
+  return model::HadSource(table) && !table.indexes().empty() && version >= kUnfitKeysVersion;
 }
 
 bool NamesDraft(const api::Table& table, const api::UpdateTree& update) {
@@ -398,6 +400,10 @@ absl::Status ExecuteWrite(const api::Table& table, const command::Write& write,
   capacity.set_write_units(model::WriteUnits(bytes));
   if (indexed && outcome.code() == api::OK) {
     AddIndexCapacity(table, before, cell.EncodedIfPresent(), capacity);
+    for (api::IndexCapacity& index : *capacity.mutable_indexes()) {
+      if (version >= kVectorMinimumVersion && index.vector_bytes() != 0)
+        index.set_vector_bytes(std::max(index.vector_bytes(), kLeastVectorWriteBytes));
+    }
   }
   return executed;
 }

@@ -79,6 +79,7 @@ bool KeepsSpaces(const api::Table& known, const api::Table& now) {
     if (stays && had_clocks != (space == now.regions().clock_space())) return false;
   }
   const storage::SpaceId owed = now.write_behind().space();
+  if (now.left_pair()) return owed == 0 && now.fence_space() == 0;
   return known.has_write_behind() ? owed == known.write_behind().space()
                                   : model::PublicStreamInSpace(known, owed) == nullptr;
 }
@@ -326,7 +327,11 @@ Catalog::TableChange Catalog::Update(const api::Table& known, const api::Table& 
   api::Table now = GroupsTable(table);
   KeepGroupsFields(known, now);
   now.mutable_ttl_change();  // The row of an updated table has it, also if it is empty.
-  if (known.fence_space() != 0) {
+  if (now.left_pair()) {
+    if (known.fence_space() != 0) batch.DeleteRange(DataRange(known.fence_space()));
+    if (known.has_write_behind()) DropCounted(known.write_behind().space(), batch);
+    now.clear_floors();
+  } else if (known.fence_space() != 0) {
     now.set_fence_space(known.fence_space());
   }
   if (!model::SameTtl(now, known)) {

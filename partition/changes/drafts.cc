@@ -65,7 +65,7 @@ class DraftChoice {
       after_.needs_reread = true;
     } else {
       EndReplaced();
-      TakeColumns();
+      TakeColumns(names_);
       after_.values = model::WithRowId(held_, {drafts_.row(), drafts_.saved()});
     }
     after_.names = names_;
@@ -123,6 +123,19 @@ class DraftChoice {
     owes.set_saved(id_.saved);
     owes.set_values(held_);
     for (const std::string_view name : Absent(may_be_removed)) owes.add_removed(std::string(name));
+    for (const api::Owed::Older& draft : before_.owed.older()) {
+      if (std::ranges::binary_search(may_be_removed, draft.name())) *owes.add_older() = draft;
+    }
+  }
+
+  // Those of `names` whose columns are as new as they are, although the row lacks a pending save.
+  AttributeNames Delivered(const AttributeNames& names) const {
+    AttributeNames delivered;
+    for (const api::Owed::Older& draft : before_.owed.older()) {
+      if (draft.saved() <= drafts_.saved() && std::ranges::binary_search(names, draft.name()))
+        delivered.push_back(draft.name());
+    }
+    return delivered;
   }
 
   // A copy cannot tell whether the drafts' row has lost them, so they may be the only copy.
@@ -131,20 +144,30 @@ class DraftChoice {
     End(drafts_.copy() && !same_row ? names_ : AttributeNames());
   }
 
-  void TakeColumns() { held_ = WithValues(held_, drafts_.values(), Differing(names_)); }
+  void TakeColumns(const AttributeNames& names) {
+    held_ = WithValues(held_, drafts_.values(), Differing(names));
+  }
 
   void Keep() {
     const AttributeNames added = model::NamesOf(drafts_.added());
-    const bool takes_columns = drafts_.copy() && drafts_.saved() == id_.saved;
+    const AttributeNames known = model::NamesWithout(names_, added);
+    const bool behind = drafts_.saved() < id_.saved;
+    const AttributeNames taken = !drafts_.copy() ? AttributeNames()
+                                 : behind        ? Delivered(known)
+                                                 : names_;
     if (drafts_.left_out()) {
-      after_.needs_reread = takes_columns || !Absent(added).empty();
-    } else if (takes_columns) {
+      after_.needs_reread = !taken.empty() || !Absent(added).empty();
+    } else if (drafts_.copy() && !behind) {
       if (!pending_) End(added);
-      TakeColumns();
+      TakeColumns(taken);
     } else {
       SetIfAbsent(added);
+      TakeColumns(taken);
     }
-    if (drafts_.saved() < id_.saved) OweAgain(model::NamesWithout(names_, added));
+    // The stream shows each earlier save while the next one is pending. Only a copy can show that
+    // the row has lost a save whose receipt is still to come.
+    const bool is_echo = pending_ && !drafts_.copy() && added.empty();
+    if (behind && !is_echo) OweAgain(known);
     after_.values = model::WithRowId(held_, id_);
   }
 

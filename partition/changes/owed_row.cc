@@ -40,6 +40,23 @@ void KeepOlder(const api::Owed& older, api::Owed& newer) {
   newer.set_values(model::WithValues(older.values(), newer.values(),
                                      NamesOfBoth(NamesIn(newer.values()), removed)));
   SetRemoved(NamesOfBoth(model::NamesOf(older.removed()), removed), newer);
+  for (api::Owed::Older& draft : *newer.mutable_older()) {
+    const auto known = std::ranges::find(older.older(), draft.name(), &api::Owed::Older::name);
+    if (known != older.older().end()) draft.set_saved(known->saved());
+  }
+}
+
+void NoteOlder(const AttributeNames& names, std::string_view before, std::string_view after,
+               api::Owed& owed) {
+  if (names.size() == 1) return;
+  const model::RowId id = model::RowIdOf(before);
+  for (const std::string_view name : names) {
+    if (id.row.empty() || model::FindEncoded(before, name) != model::FindEncoded(after, name))
+      continue;
+    api::Owed::Older& draft = *owed.add_older();
+    draft.set_name(std::string(name));
+    draft.set_saved(id.saved);
+  }
 }
 
 }  // namespace
@@ -74,6 +91,7 @@ std::optional<api::Owed> OwedBy(const api::WriteBehind& settings, std::string_vi
     model::RowId id = model::RowIdOf(after);
     owed.set_row(std::move(id.row));
     owed.set_saved(id.saved);
+    NoteOlder(names, before, after, owed);
   }
   const AttributeNames lacked = model::NamesWithout(names, NamesIn(before));
   // The row of an expired item is still there. A new item must not inherit its columns.

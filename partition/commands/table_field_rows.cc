@@ -145,6 +145,9 @@ constexpr TableField kFieldsOfTable[] = {
     {.number = api::Table::kSqlCopyFieldNumber, .version = kSqlCopyVersion,
      .set_by = SetBy::kLater, .kept_by = KeptBy::kAll, .identifies = false,
      .in_plain_copy = false, .restored_at = RestoredAt::kNever, .restore = nullptr},
+    {.number = api::Table::kLeftPairFieldNumber, .version = kLeftPairVersion,
+     .set_by = SetBy::kCreator, .kept_by = KeptBy::kAll, .identifies = false,
+     .in_plain_copy = true, .restored_at = RestoredAt::kCreation, .restore = nullptr},
 };
 
 constexpr TableField kFieldsOfIndex[] = {

@@ -137,6 +137,8 @@ uint32_t VersionOfUpdateCase(const api::UpdateTableRequest& change) {
       return kFreshVersion;
     case Change::kSqlCopy:
       return kSqlCopyVersion;
+    case Change::kLeftPair:
+      return kLeftPairVersion;
   }
   return kTableUpdateVersion;
 }

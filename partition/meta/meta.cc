@@ -374,6 +374,7 @@ bool Meta::ChangeProjection(const api::UpdateTableRequest::Projection& projectio
   std::sort(names.begin(), names.end());
   absl::Status valid = model::ValidateProtected(now);
   if (table.has_regions()) valid.Update(absl::InvalidArgumentError(model::kGlobalWithFences));
+  if (table.left_pair()) valid.Update(model::HasLeftItsPair(table));
   if (!valid.ok()) {
     Refuse(outcome, api::INVALID, ToStd(valid.message()));
     return false;

@@ -1,6 +1,6 @@
 // The meta group's part of the settings that decide what a write leaves behind, and whether it is
 // taken: stream, journal, write-behind, read-only, needs_project_right, regions and counters. All
-// groups learn `fresh_pair` in the same way. Each change is a revision of the table.
+// groups learn `fresh_pair` and `left_pair` in the same way. Each change is a revision.
 #include <algorithm>
 #include <utility>
 
@@ -66,6 +66,19 @@ void SetWriteBehind(const api::WriteBehind& asked, api::Table& now) {
   TakeSetting(asked, settings);
   std::sort(settings.mutable_attributes()->begin(), settings.mutable_attributes()->end());
   settings.set_limit_bytes(asked.limit_bytes() == 0 ? model::kOwedBytes : asked.limit_bytes());
+}
+
+// The pair makes a table `unfed` only after PostgreSQL has taken all that it owed.
+absl::Status LeavePair(api::Table& now) {
+  if (!now.left_pair() && !now.write_behind().unfed())
+    return absl::InvalidArgumentError("only `fastpath-pair mode` takes a table out of its pair");
+  now.set_left_pair(true);
+  now.clear_fence_space();
+  now.clear_protected_attributes();
+  now.clear_needs_project_right();
+  now.clear_fresh_pair();
+  now.clear_write_behind();
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -135,6 +148,8 @@ bool Meta::ChangeWrites(const api::UpdateTableRequest& change, Stamp stamp, api:
     now.set_needs_project_right(change.needs_project_right());
   } else if (change.has_fresh_pair()) {
     now.set_fresh_pair(change.fresh_pair());
+  } else if (change.has_left_pair()) {
+    if (change.left_pair()) valid = LeavePair(now);
   } else {
     Require(change.has_read_only(), "every change of writes has its own branch");
     now.set_read_only(change.read_only());

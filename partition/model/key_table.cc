@@ -10,6 +10,7 @@
 #include "partition/model/index.h"
 #include "partition/model/invalid.h"
 #include "partition/model/key.h"
+#include "partition/model/project.h"
 #include "partition/model/ttl_setting.h"
 
 namespace fastpath::model {
@@ -123,6 +124,10 @@ absl::Status ValidateTable(const api::Table& table) {
   }
   if (table.write_behind().limit_bytes() > kOwedLimitBytes) {
     return InvalidParameter("the limit of write-behind is at most 1 TiB");
+  }
+  if (table.left_pair() &&
+      (table.fence_space() != 0 || table.has_write_behind() || !table.fresh_pair().empty())) {
+    return HasLeftItsPair(table);
   }
   if (table.restoring().size() > kTableNameMaxBytes) {
     return InvalidParameter("the name of the backup that is restored is too long");

@@ -169,6 +169,11 @@ absl::Status ValidateProtected(const api::Table& table) {
   return CheckNoKeys(table, "write_behind", owed);
 }
 
+absl::Status HasLeftItsPair(const api::Table& table) {
+  return absl::InvalidArgumentError(absl::StrCat(
+      "table ", table.name(), " has left its pair for good: map the rows into another table"));
+}
+
 AttributeNames NamesOf(const Names& ascending) { return {ascending.begin(), ascending.end()}; }
 
 }  // namespace fastpath::model

@@ -30,6 +30,12 @@ absl::Status CheckOwned(const api::Table& table, const api::Project& project);
 // Checks the table's protected attributes and those that are written behind. None may be both.
 absl::Status ValidateProtected(const api::Table& table);
 
+// Its items may come from projected rows, and so may have values that an index key cannot take.
+inline bool HadSource(const api::Table& table) {
+  return table.fence_space() != 0 || table.left_pair();
+}
+absl::Status HasLeftItsPair(const api::Table& table);  // The refusal of a pair's settings.
+
 // Requires sorted names.
 AttributeNames NamesOf(const google::protobuf::RepeatedPtrField<std::string>& ascending);
 

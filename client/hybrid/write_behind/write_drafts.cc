@@ -20,6 +20,16 @@ absl::StatusOr<Row> DraftColumnsOf(const EntityTable& table, const client::OwedR
   return row;
 }
 
+// After Fastpath was set back, the row may have saves that the item lacks.
+client::OwedRow SavedAfter(client::OwedRow owed, uint64_t version) {
+  for (const auto& [name, saved] : owed.older) {
+    if (saved > version) continue;
+    owed.values.Apply({{name, std::nullopt}});
+    std::erase(owed.removed, name);
+  }
+  return owed;
+}
+
 // One call of WriteDrafts.
 class DraftsWrite {
  public:
@@ -30,6 +40,7 @@ class DraftsWrite {
         owed_(owed),
         if_locked_(if_locked),
         statements_(postgres, table, Led::kDrafts),
+        versions_(owed.size()),
         outcomes_(owed.size()) {}
 
   absl::StatusOr<std::vector<RowOutcome>> Run() && {
@@ -92,6 +103,7 @@ class DraftsWrite {
       } else if (version == owed.saved) {
         outcomes_[place] = {Kind::kStale};  // The lock's commit also flushes that of the save.
       } else {
+        versions_[place] = version;
         older.push_back(place);
       }
     }
@@ -103,7 +115,10 @@ class DraftsWrite {
     Places sent;
     std::vector<Row> rows;
     for (const size_t place : places) {
-      absl::StatusOr<Row> row = DraftColumnsOf(table_, *owed_[place]);
+      const client::OwedRow& owed = *owed_[place];
+      absl::StatusOr<Row> row = owed.older.empty()
+                                    ? DraftColumnsOf(table_, owed)
+                                    : DraftColumnsOf(table_, SavedAfter(owed, versions_[place]));
       outcomes_[place] = {Kind::kRefused, row.status()};
       if (row.ok()) sent.push_back(place), rows.push_back(*std::move(row));
     }
@@ -122,6 +137,7 @@ class DraftsWrite {
   const OwedRows& owed_;
   const IfLocked if_locked_;
   const RowStatements statements_;
+  std::vector<uint64_t> versions_;  // Those of the locked rows.
   std::vector<RowOutcome> outcomes_;
 };
 

@@ -55,14 +55,12 @@ void WriteIndexShares(model::JsonWriter& json, const api::Capacity& capacity, bo
 }
 
 void WriteVectorShares(model::JsonWriter& json, const api::Capacity& capacity) {
-  constexpr uint64_t kLeastVectorWriteBytes = 1024;
   if (std::ranges::none_of(capacity.indexes(), IsInBytes)) return;
   json.Name("VectorIndexes").BeginObject();
   for (const api::IndexCapacity& index : capacity.indexes()) {
     if (!IsInBytes(index)) continue;
     json.Name(index.name()).BeginObject();
-    const uint64_t bytes = std::max(index.vector_bytes(), kLeastVectorWriteBytes);
-    json.Name("VectorWriteRequestBytes").Raw(absl::StrCat(bytes, ".0")).EndObject();
+    json.Name("VectorWriteRequestBytes").Raw(absl::StrCat(index.vector_bytes(), ".0")).EndObject();
   }
   json.EndObject();
 }

@@ -11,6 +11,7 @@
 #include "partition/model/index.h"
 #include "partition/model/key.h"
 #include "partition/model/key_schema.h"
+#include "partition/model/project.h"
 
 namespace fastpath::node::gateway {
 namespace {
@@ -131,7 +132,7 @@ absl::Status CheckUpdateOf(const api::UpdateTree& update, const api::Table& tabl
   }
   if (absl::Status bad = CheckConstantActions(update); !bad.ok()) return bad;
   // Only the group knows whether the update repeats an invalid index key that a source has given.
-  if (table.indexes().empty() || table.fence_space() != 0) return absl::OkStatus();
+  if (table.indexes().empty() || model::HadSource(table)) return absl::OkStatus();
   return Suspect(model::CheckIndexKeys(table, IndexedConstantsOf(update, table)));
 }
 

@@ -17,6 +17,7 @@
 #include "partition/model/index.h"
 #include "partition/model/invalid.h"
 #include "partition/model/key.h"
+#include "partition/model/project.h"
 #include "partition/model/scan_mark.h"
 #include "partition/protocol/frame.h"
 
@@ -278,7 +279,7 @@ absl::StatusOr<api::Key> KeyOf(const model::Item& attributes, const api::Table& 
 absl::Status CheckKeyOf(std::string_view item, const api::Table& table) {
   const absl::Status bad = model::KeyOfItem(table, item).status();
   // Only the group knows whether the put repeats an invalid index key that a source has given.
-  return Suspect(bad.ok() && table.fence_space() == 0 ? model::CheckIndexKeys(table, item) : bad);
+  return Suspect(bad.ok() && !model::HadSource(table) ? model::CheckIndexKeys(table, item) : bad);
 }
 
 absl::Status CheckKeyOfBatched(std::string_view item, const api::Table& table) {

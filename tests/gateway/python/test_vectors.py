@@ -152,6 +152,12 @@ class Searches(VectorTest):
         capacity = call("PutItem", put).json["ConsumedCapacity"]
         self.assertEqual(capacity.pop("VectorIndexes"), dict(near=dict(VectorWriteRequestBytes=1024)))
         self.assertEqual(capacity, dict(TableName=table, CapacityUnits=1, Table=dict(CapacityUnits=1)))
+        items = [item(p=name, s=0, e=[1, 2]) for name in "bcde"]
+        for operation, asked in (("BatchWriteItem", dict(RequestItems={table: [dict(PutRequest=dict(Item=each)) for each in items[:2]]})),
+                                 ("TransactWriteItems", dict(TransactItems=[dict(Put=dict(TableName=table, Item=each))
+                                                                            for each in items[2:]]))):
+            (capacity,) = call(operation, dict(asked, ReturnConsumedCapacity="INDEXES")).json["ConsumedCapacity"]
+            self.assertEqual(capacity["VectorIndexes"], dict(near=dict(VectorWriteRequestBytes=2048)), operation)
 
 
 class Definitions(VectorTest):
