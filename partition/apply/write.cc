@@ -401,7 +401,7 @@ absl::Status ExecuteWrite(const api::Table& table, const command::Write& write,
   if (indexed && outcome.code() == api::OK) {
     AddIndexCapacity(table, before, cell.EncodedIfPresent(), capacity);
     for (api::IndexCapacity& index : *capacity.mutable_indexes()) {
-      if (version >= kVectorMinimumVersion && index.vector_bytes() != 0)
+      if (command.version() >= kVectorMinimumVersion && index.vector_bytes() != 0)
         index.set_vector_bytes(std::max(index.vector_bytes(), kLeastVectorWriteBytes));
     }
   }

@@ -49,7 +49,7 @@ api::Table TableWithAllFields() {
       tuning { table_class: STANDARD class_changed: 1 } needs_project_right: true
       enforce: true hidden_hot_keys: 'i' recovery_days: 1 journal { space: 7 }
       regions { own: 1 members { id: 1 } } counters: 'c' earlier_streams { space: 8 }
-      fresh_pair: 'f' ttl_grace_s: 1 sql_copy: true)");
+      fresh_pair: 'f' ttl_grace_s: 1 sql_copy: true left_pair: true)");
 }
 
 void ExpectFieldsClassified(const google::protobuf::Descriptor* message) {
@@ -97,7 +97,7 @@ TEST(TableFields, ADefinitionLacksWhatIsSetLater) {
   EXPECT_EQ(SetFieldsOf(defined),
             "name space partition_key sort_key ttl_attribute state created deletion_protection "
             "tags throughput indexes stream restoring tuning needs_project_right enforce "
-            "fresh_pair ttl_grace_s");
+            "fresh_pair ttl_grace_s left_pair");
   EXPECT_EQ(SetFieldsOf(defined.stream()), "view keep_seconds");
   EXPECT_EQ(SetFieldsOf(defined.tuning()), "table_class");
   EXPECT_FALSE(DefinitionOf(TableOfText("stream { closed: true }")).has_stream());
@@ -110,7 +110,7 @@ TEST(TableFields, MetaAndGroupsKeepTheirOwn) {
             "name space partition_key sort_key ttl_attribute state created revision fence_space "
             "protected_attributes indexes stream write_behind read_only restoring "
             "needs_project_right recovery_days journal regions counters earlier_streams fresh_pair "
-            "ttl_grace_s sql_copy");
+            "ttl_grace_s sql_copy left_pair");
   EXPECT_EQ(SetFieldsOf(in_group.indexes(0)),
             "name local partition_key sort_key projection included space state partitioned async "
             "more_partition_keys more_sort_keys former_space vector");

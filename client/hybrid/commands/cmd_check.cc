@@ -21,6 +21,7 @@
 #include "client/hybrid/setup/shared_tables.h"
 #include "client/hybrid/sql/check_sql.h"
 #include "client/hybrid/state/left_columns.h"
+#include "client/hybrid/state/mode.h"
 #include "client/hybrid/state/renamed_secrets.h"
 #include "client/hybrid/write_behind/check_drafts.h"
 
@@ -28,6 +29,7 @@ namespace fastpath::hybrid {
 namespace {
 
 constexpr std::chrono::seconds kCheckAwaitsFastpath{3};
+constexpr std::chrono::milliseconds kCheckAwaitsModes{1000};
 
 struct CheckCommand {
   ServerOption server;
@@ -206,9 +208,25 @@ absl::StatusOr<Readiness> CheckMappings(CheckCommand& command) {
   return readiness;
 }
 
+// Removes the mappings of entities that have left PostgreSQL, as far as Fastpath tells at once.
+// Returns whether there were any.
+bool SkipLeftEntities(CheckCommand& command) {
+  if (!command.file || command.file->mappings.empty()) return false;
+  absl::StatusOr<client::Client> client = client::Client::Connect(command.file->fastpath);
+  if (!client.ok()) return false;
+  const Modes modes = ReadModes(*client, *command.file, {kCheckAwaitsModes}).value_or(Modes());
+  return 0 < std::erase_if(command.options.mappings,
+                           [&](const Mapping& mapping) { return modes.HasLeft(mapping.name); });
+}
+
 Exit RunCheck(CheckCommand& command) {
   if (const Exit exit = CompleteCheck(command); exit != kOk) return exit;
-  const bool only_sql = command.file && command.file->OnlySql();
+  const bool all_left = SkipLeftEntities(command) && command.options.mappings.empty();
+  if (all_left && !command.file->sql.present) {
+    std::fputs("All entities have left PostgreSQL, so there is nothing to check.\n", stderr);
+    return kOk;
+  }
+  const bool only_sql = all_left || (command.file && command.file->OnlySql());
   absl::StatusOr<Readiness> readiness = only_sql ? Readiness() : CheckMappings(command);
   if (!readiness.ok()) return Refused(readiness.status());
   if (command.file && command.file->sql.present) {

@@ -67,8 +67,8 @@ absl::Status DropPublication(Postgres& postgres, const std::string& name) {
   return absl::OkStatus();
 }
 
-absl::Status UnguardDrafts(Postgres& postgres, const PairConfig& config) {
-  const auto found = FindStrayGuards(postgres, config.postgres.slot, {});
+absl::Status UnguardDrafts(Postgres& postgres, const std::string& pair) {
+  const auto found = FindStrayGuards(postgres, pair, {});
   if (!found.ok()) return found.status();
   for (const StrayGuard& guard : *found) {
     if (!guard.owner.empty()) {
@@ -172,13 +172,33 @@ absl::Status Drop(const PairConfig& config, const DropCommand& command) {
   }
   absl::Status status = LeaveSlot(*postgres, config.postgres.slot);
   if (status.ok()) status = DropPublication(*postgres, config.postgres.publication);
-  if (status.ok()) status = UnguardDrafts(*postgres, config);
+  if (status.ok()) status = UnguardDrafts(*postgres, config.postgres.slot);
   if (status.ok()) status = LeaveFreshTables(*client, records.pair());
   if (status.ok()) status = TellOfProtection(*client, *mappings);
   if (!status.ok() || !command.forget) return status;
   status = ForgetVersions(*postgres, *mappings);
   if (status.ok()) status = records.Forget();
   if (status.ok()) Say("deleted the pair's state in Fastpath");
+  return status;
+}
+
+// A dump brings the pair's triggers along. They stay in a database that has its slot.
+absl::Status UnguardClone(const PairConfig& config, const std::string& pair) {
+  if (config.mappings.empty()) return absl::OkStatus();
+  absl::StatusOr<Postgres> postgres = Postgres::Connect(
+      {.url = config.postgres.url, .password_file = config.postgres.password_file});
+  if (!postgres.ok()) return postgres.status();
+  const absl::StatusOr<Rows> slot =
+      postgres->Query(absl::StrCat("SELECT FROM pg_catalog.pg_replication_slots WHERE database = "
+                                   "pg_catalog.current_database() AND slot_name = ",
+                                   postgres->Quote(pair)),
+                      "look for the other pair's slot");
+  if (!slot.ok() || slot->size() > 0) return slot.status();
+  absl::Status status = UnguardDrafts(*postgres, pair);
+  for (const Mapping& mapping : config.mappings) {
+    if (status.ok())
+      status = Guards(*postgres, pair, mapping.name, kWritersLimit).Remove(Guard::kRows);
+  }
   return status;
 }
 
@@ -197,7 +217,8 @@ absl::Status DropInherited(const PairConfig& config, const std::string& pair) {
                      cluster->named ? " has run in this cluster" : " has come from another cluster",
                      ", so nothing was changed. Check the file's endpoints"));
   }
-  absl::Status status = LeaveFreshTables(*client, pair);
+  absl::Status status = UnguardClone(config, pair);
+  if (status.ok()) status = LeaveFreshTables(*client, pair);
   if (status.ok()) status = records.Forget();
   if (status.ok()) Say(absl::StrCat("deleted this cluster's copy of the state of the pair ", pair));
   return status;
@@ -241,8 +262,8 @@ void AddDrop(CLI::App& app, Exit& exit) {
       ->excludes("--forget", "--slot-only");
   added
       ->add_option("--inherited", command->inherited,
-                   "Only delete the state of this other pair, which a restore has brought from "
-                   "another cluster")
+                   "Only delete the state and the triggers of this other pair, which a restore has "
+                   "brought along")
       ->type_name("SLOT")
       ->excludes("--forget", "--slot-only", "--sql");
   added->callback([command, &exit] {

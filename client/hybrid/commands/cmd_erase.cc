@@ -35,6 +35,7 @@ absl::Status RemoveCopiesOfKeys(const EraseCommand& command, const PairConfig& c
     absl::Status status =
         command.force ? AwaitListed(client, key) : CheckKeyOfRow(*postgres, client, key);
     if (status.ok() && !command.force) status = AwaitDeleted(client, key);
+    if (status.ok()) status = CheckNoRowLeft(*postgres, client, key);
     if (!status.ok()) return status;
   }
   const absl::StatusOr<uint64_t> ended = DeleteEndedOf(*postgres, keys);

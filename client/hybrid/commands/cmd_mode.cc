@@ -9,6 +9,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/commands/commands.h"
+#include "client/hybrid/modes/leave.h"
 #include "client/hybrid/modes/move.h"
 #include "client/hybrid/modes/read_only.h"
 #include "client/hybrid/modes/shape.h"
@@ -65,7 +66,8 @@ std::string EntityText(const Mapping& mapping, const Modes& modes, const Evidenc
 absl::Status ShowEntity(client::Client& client, const std::string& pair, const Modes& modes,
                         const Mapping& mapping, bool json) {
   absl::StatusOr<Evidence> evidence = Evidence();
-  if (const EntityMode entity = modes.Of(mapping.name); entity.chosen) {
+  if (const EntityMode entity = modes.Of(mapping.name);
+      entity.chosen && !modes.HasLeft(mapping.name)) {
     evidence = ComparedReads(client, pair, mapping.name).Read(entity.mode);
   }
   if (evidence.ok())
@@ -78,12 +80,16 @@ using ModesChange = absl::FunctionRef<absl::Status(ModeSession&, const Named&)>;
 
 absl::Status ChangeModes(client::Client& client, const PairConfig& config,
                          const ModesCommand& command, const Named& named, ModesChange change) {
-  if (absl::Status own = CheckMayApply(client, config, command.config); !own.ok()) return own;
   ProgressLines progress;
-  const auto say = [](const std::string& line) { PrintTextLine(stderr, line); };
-  absl::StatusOr<ModeSession> session = ModeSession::Open(
-      client, {config, std::chrono::seconds(command.timeout_s), StopOnSignals(), say});
-  return session.ok() ? change(*session, named) : session.status();
+  const ModeSessionOptions options{config, std::chrono::seconds(command.timeout_s), StopOnSignals(),
+                                   [](const std::string& line) { PrintTextLine(stderr, line); }};
+  const bool leaves = ParseMode(command.state) == Mode::kFastpathOnly;
+  if (leaves && ReadModes(client, config).value_or(Modes()).HasLeft(command.entity))
+    return LeavePair(client, options, named.front());
+  if (absl::Status own = CheckMayApply(client, config, command.config); !own.ok()) return own;
+  absl::StatusOr<ModeSession> session = ModeSession::Open(client, options);
+  const absl::Status status = session.ok() ? change(*session, named) : session.status();
+  return status.ok() && leaves ? LeavePair(client, options, named.front()) : status;
 }
 
 // Makes the change if the command line asks for one. Then shows the entities, or read-only mode.
@@ -101,7 +107,7 @@ Exit RunModes(const ModesCommand& command, bool show_entities, ModesChange chang
   absl::Status status = client.status();
   if (status.ok() && changes) status = ChangeModes(*client, *config, command, *named, change);
   if (!status.ok()) return Refused(status);
-  const absl::StatusOr<Modes> modes = ReadModes(*client, config->postgres.slot);
+  const absl::StatusOr<Modes> modes = ReadModes(*client, *config);
   if (!modes.ok()) return Refused(modes.status());
   if (!show_entities) {
     std::printf("read-only mode is %s\n", NameOf(modes->read_only));
@@ -132,7 +138,7 @@ constexpr char kModesFooter[] = R"(Modes:
   postgres        PostgreSQL leads and serves reads, which are compared with Fastpath
   fastpath-reads  PostgreSQL leads, Fastpath serves reads
   fastpath        Fastpath leads, and write-behind feeds PostgreSQL
-  fastpath-only   PostgreSQL is not fed any more; there is no way back
+  fastpath-only   PostgreSQL is not fed any more, and its table is renamed; there is no way back
 A move to or from `fastpath` pauses the entity's writes. If it is interrupted, repeat it.)";
 
 }  // namespace

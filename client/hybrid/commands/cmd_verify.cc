@@ -135,7 +135,7 @@ bool VerifyMappings(const PairConfig& config, const std::vector<Mapping>& named,
                     const VerifyCommand& command, const VerifyOptions& options) {
   Verifier verifier(options, records.client(), records);
   const PairConfig projected =
-      ProjectedPart(config, ReadModes(records.client(), records.pair()).value_or(Modes()));
+      ProjectedPart(config, ReadModes(records.client(), config).value_or(Modes()));
   if (projected.mappings.empty()) std::fputs("PostgreSQL leads no mapping\n", stderr);
   const bool equal = VerifyAll(
       verifier, records, command.mappings.empty() ? projected.mappings : named, command, options);

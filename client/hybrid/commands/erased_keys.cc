@@ -9,8 +9,11 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/join/source.h"
+#include "client/hybrid/modes/draft_trigger.h"
+#include "client/hybrid/modes/leave.h"
 #include "client/hybrid/postgres/times.h"
 #include "client/hybrid/rows/births.h"
+#include "client/hybrid/rows/entity_table.h"
 #include "client/hybrid/rows/key.h"
 #include "client/hybrid/state/records.h"
 #include "client/hybrid/verify/verify.h"
@@ -160,6 +163,39 @@ absl::Status CheckKeyOfRow(Postgres& postgres, client::Client& client, const Era
   return slip(
       " is the key of no row's item. Write it as the item had it: with the fixed texts of the "
       "mapping's `key`, and a UUID in small letters");
+}
+
+absl::Status CheckNoRowLeft(Postgres& postgres, client::Client& client, const ErasedKey& key) {
+  const client::Result<api::Table> target = client.DescribeTable(key.key.table).Wait();
+  if (!target.ok()) return ToStatus(target.failure(), "describe " + key.key.table);
+  if (target->write_behind().unfed()) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("PostgreSQL may still have the row of ", key.text,
+                     ", so nothing was erased. First run `fastpath-pair mode ", key.mapping->name,
+                     " fastpath-only`"));
+  }
+  if (!target->left_pair()) return absl::OkStatus();
+  Mapping left = *key.mapping;
+  left.table = LeftTableOf(left);
+  const std::string name = GuardedTableOf(left);
+  absl::StatusOr<Rows> rows =
+      postgres.Query(absl::StrCat("SELECT pg_catalog.to_regclass(", postgres.Quote(name), ")"),
+                     "look for " + name);
+  if (!rows.ok() || rows->null(0, 0)) return rows.status();
+  const absl::StatusOr<EntityTable> table = EntityTable::Read(postgres, client, left);
+  if (!table.ok()) return table.status();
+  const absl::StatusOr<std::vector<std::string>> texts = table->KeyTexts(key.key);
+  if (!texts.ok()) return absl::OkStatus();  // No row can have this key.
+  std::string from = "FROM " + name;
+  for (size_t i = 0; i < texts->size(); ++i) {
+    absl::StrAppend(&from, i == 0 ? " WHERE " : " AND ",
+                    Postgres::QuoteName(table->relation().columns[table->key_columns()[i]].name),
+                    " = ", postgres.Quote((*texts)[i]));
+  }
+  rows = postgres.Query("SELECT " + from, "read " + name);
+  if (!rows.ok() || rows->size() == 0) return rows.status();
+  return absl::FailedPreconditionError(absl::StrCat(
+      key.text, " still has its old row, so nothing was erased. In PostgreSQL run: DELETE ", from));
 }
 
 absl::Status AwaitListed(client::Client& client, const ErasedKey& key) {

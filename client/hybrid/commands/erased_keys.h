@@ -27,6 +27,8 @@ absl::StatusOr<ErasedKey> ParseErasedKey(client::Client& client,
 // InvalidArgument: no row gives this key, so its text is a slip, and the real key's drafts would
 // stay. A mapping that no longer fits its table accepts every key.
 absl::Status CheckKeyOfRow(Postgres& postgres, client::Client& client, const ErasedKey& key);
+// FailedPrecondition: the entity has left PostgreSQL, whose old table still has the row.
+absl::Status CheckNoRowLeft(Postgres& postgres, client::Client& client, const ErasedKey& key);
 // Fails if the key still has an item or pending drafts after a few seconds. Otherwise the daemon
 // has ended or held all drafts of its deleted row.
 absl::Status AwaitDeleted(client::Client& client, const ErasedKey& key);

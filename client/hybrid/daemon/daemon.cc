@@ -388,7 +388,7 @@ absl::Status Daemon::Follow() {
   claimed_ = !counters_.outdated;
   if (!claimed_) return absl::OkStatus();
   const PairConfig& config = options_.config;
-  const absl::StatusOr<Modes> modes = ReadModes(*client_, records_.pair());
+  const absl::StatusOr<Modes> modes = ReadModes(*client_, config);
   if (!modes.ok()) return modes.status();
   Mappings mappings(config, *modes, postgres_, *client_, records_, waiting_, counters_);
   const absl::StatusOr<Start> start = Prepare(mappings);

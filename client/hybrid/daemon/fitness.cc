@@ -167,7 +167,7 @@ absl::Status Fitness::Check(const PairConfig& config, const std::stop_token& sto
   absl::StatusOr<Postgres> postgres = Postgres::Connect(options);
   if (!postgres.ok()) return postgres.status();
   Records records(client_, config.postgres.slot);
-  const absl::StatusOr<Modes> modes = ReadModes(client_, records.pair());
+  const absl::StatusOr<Modes> modes = ReadModes(client_, config);
   if (!modes.ok()) return modes.status();
   const PairConfig projected = ProjectedPart(config, *modes);
   absl::Status status = absl::OkStatus();

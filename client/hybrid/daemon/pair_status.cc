@@ -27,6 +27,9 @@ namespace {
 constexpr int64_t kBulletinAgeLimitS = 20;
 constexpr std::chrono::seconds kNextBulletinLimit{1};
 constexpr size_t kRefusedRowsShown = 10;  // For each table.
+constexpr char kFinished[] =
+    "all entities have left PostgreSQL. Unless you have done so, end the daemons, and run "
+    "`fastpath-pair drop` to free the slot";
 
 std::string StateOf(const std::optional<MappingRecord>& record) {
   if (!record) return "new";
@@ -230,6 +233,7 @@ void AddOwing(model::JsonWriter& json, const OwingTable& owing) {
 
 bool PairStatus::healthy() const {
   if (sql && (only_sql || !sql->healthy())) return sql->healthy();
+  if (finished) return true;
   const auto refuses = [](const OwingTable& each) {
     return each.backlog && each.backlog->aside > 0;
   };
@@ -249,14 +253,22 @@ absl::StatusOr<PairStatus> ReadPairStatus(client::Client& client, const PairConf
   if (config.sql.present) status.sql = ReadSqlReport(client, config.sql);
   status.only_sql = config.OnlySql();
   if (status.only_sql) return status;
+  const absl::StatusOr<Modes> modes = ReadModes(client, config);
+  if (!modes.ok()) return modes.status();
+  status.finished = std::ranges::all_of(
+      config.mappings, [&](const Mapping& mapping) { return modes->HasLeft(mapping.name); });
+  if (status.finished) {
+    status.bulletin.health = kFinished;
+    for (const Mapping& mapping : config.mappings)
+      status.mappings.push_back({mapping.name, "led_by_fastpath"});
+    return status;
+  }
   if (absl::Status read = AwaitDaemon(client, records, status); !read.ok()) return read;
   if (absl::Status read = AddSavedWarnings(records, status.bulletin.warnings); !read.ok())
     return read;
   if (absl::Status read = AddFileWarnings(records, config, file, status.bulletin.warnings);
       !read.ok())
     return read;
-  const absl::StatusOr<Modes> modes = ReadModes(client, status.pair);
-  if (!modes.ok()) return modes.status();
   std::vector<std::string> names;
   for (const Mapping& mapping : config.mappings) names.push_back(mapping.name);
   const auto saved = records.ReadMappings(names);

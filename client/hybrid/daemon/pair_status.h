@@ -45,6 +45,7 @@ struct PairStatus {
   std::vector<MappingStatus> mappings;
   std::optional<SqlReport> sql;      // If the file has [sql].
   bool only_sql = false;             // It has no mappings, so nothing else was read.
+  bool finished = false;             // All entities have left PostgreSQL. Likewise.
   std::optional<EndedCounts> ended;  // Absent: they were not read.
   std::vector<OwingTable> owing;
   std::string owing_unread;  // Why `owing` is incomplete. Empty: it is complete.

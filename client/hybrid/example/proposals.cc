@@ -31,7 +31,10 @@ std::string TokenAfter(const Call& call, const hybrid::Saved& saved) {
   return token.ToString();
 }
 
-// An autosave can arrive between CheckDraft and the snapshot, so the caller gets the saved text.
+std::string DraftTagOf(const Call& call) {
+  return call.draft_tag == kAnyDraft ? hybrid::kNewestDraft : call.draft_tag;
+}
+
 client::Item BodyOf(const hybrid::EntitySnapshot& snapshot) {
   return MakeItem({{"number", snapshot.number}, {"text", snapshot.entity.Text("draft")}});
 }
@@ -116,14 +119,14 @@ Reply Proposals::Rename(const Call& call) {
 Reply Proposals::Publish(const Call& call) {
   const client::Item changes = MakeItem({{"state", "published"}, {"editor", call.user}});
   hybrid::PublishOptions options{.copy = {{"published", "draft"}}};
-  options.draft_tag = call.draft_tag == kAnyDraft ? hybrid::kNewestDraft : call.draft_tag;
+  options.draft_tag = DraftTagOf(call);
   return Committed(call, call.id,
                    repository_.Publish(KeyOf(call.id), changes, call.version, options));
 }
 
 Reply Proposals::Delete(const Call& call) {
-  if (const auto error = CheckDraft(call)) return Committed(call, call.id, *error);
-  return Committed(call, call.id, repository_.Delete(KeyOf(call.id), call.version));
+  const hybrid::IfDraft draft(DraftTagOf(call));
+  return Committed(call, call.id, repository_.Delete(KeyOf(call.id), call.version, draft));
 }
 
 Reply Proposals::TakeSnapshot(const Call& call) {
@@ -132,21 +135,11 @@ Reply Proposals::TakeSnapshot(const Call& call) {
   for (const hybrid::EntitySnapshot& each : *newest) {
     if (each.note == call.trace) return {.body = BodyOf(each), .replayed = true};
   }
-  if (const auto error = CheckDraft(call)) return Refusal(*error);
   return guards_.WithinQuota(call, [&] {
-    const auto taken = repository_.Snapshot(KeyOf(call.id), call.trace);
+    const hybrid::IfDraft draft(DraftTagOf(call));
+    const auto taken = repository_.Snapshot(KeyOf(call.id), call.trace, draft);
     return taken.ok() ? Reply{BodyOf(*taken)} : Refusal(taken.error());
   });
-}
-
-// The repository's Delete and Snapshot take no draft tag, so the service compares it first.
-std::optional<hybrid::Error> Proposals::CheckDraft(const Call& call) {
-  if (call.draft_tag == kAnyDraft) return std::nullopt;
-  const auto got = repository_.Get(KeyOf(call.id), {.latest = true});
-  if (!got.ok()) return got.error();
-  if (got->entity == nullptr) return hybrid::Error{hybrid::ErrorClass::kNotFound};
-  if (got->entity->draft_tag == call.draft_tag) return std::nullopt;
-  return hybrid::Error{.kind = hybrid::ErrorClass::kConflict, .current = got->entity};
 }
 
 // The reply to a write to PostgreSQL. If an earlier try of the request has committed, this one is

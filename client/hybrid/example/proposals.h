@@ -4,7 +4,6 @@
 // Threads: any; calls block. Ownership: the arguments outlive this.
 #pragma once
 
-#include <optional>
 #include <string>
 
 #include "client/hybrid/example/call.h"
@@ -34,7 +33,6 @@ class Proposals {
   Reply TakeSnapshot(const Call& call);
 
  private:
-  std::optional<hybrid::Error> CheckDraft(const Call& call);
   Reply Committed(const Call& call, const std::string& id,
                   const hybrid::Expected<hybrid::Saved>& saved);
 

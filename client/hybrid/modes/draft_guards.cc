@@ -30,6 +30,17 @@ FROM pg_catalog.pg_trigger
 WHERE tgname ~ '^(zz_)?fastpath_drafts_' AND tgparentid = 0 AND tgenabled <> 'D'
   AND argument[1] = $0)";
 
+// The triggers of drafts name their pair. Those of a leader or a pause only have a hash of it, so
+// $2 and $3 are this entity's prefixes.
+constexpr char kOtherWritersQuery[] = R"(
+SELECT pg_catalog.string_agg(pg_catalog.format('DROP TRIGGER %I ON %s;', tgname, t), ' ')
+FROM pg_catalog.pg_trigger, CAST(tgrelid AS pg_catalog.regclass) t
+WHERE tgrelid = pg_catalog.to_regclass($0) AND tgenabled <> 'D'
+  AND (tgname ~ '^fastpath_(rows|pause)_'
+    AND NOT pg_catalog.starts_with(tgname, $2) AND NOT pg_catalog.starts_with(tgname, $3)
+  OR tgname ~ '^(zz_)?fastpath_drafts_'
+    AND pg_catalog.split_part(pg_catalog.encode(tgargs, 'escape'), E'\\000', 1) <> $1))";
+
 // The table's owner, unless the role can guard the table.
 constexpr char kGuardOwnerQuery[] = R"(
 SELECT CASE WHEN NOT pg_catalog.pg_has_role(relowner, 'USAGE')
@@ -77,10 +88,16 @@ absl::Status CheckTableForRowIds(Postgres& postgres, const Mapping& mapping, boo
 absl::Status AddGuardLacks(Postgres& postgres, Records* records, const PairConfig& config,
                            Readiness& found) {
   const absl::StatusOr<Modes> modes =
-      records == nullptr ? Modes() : ReadModes(records->client(), records->pair());
+      records == nullptr ? Modes() : ReadModes(records->client(), config);
   if (!modes.ok()) return modes.status();
   for (const Mapping& mapping : ProjectedPart(config, *modes).mappings) {
     if (!mapping.has_drafts()) continue;
+    const absl::Status only = CheckOnlyWritingPair(postgres, mapping);
+    if (!only.ok()) {
+      if (!absl::IsFailedPrecondition(only)) return only;
+      found.lacks.push_back({.what = Words(only), .remedy = "keep `write_behind` in one pair"});
+      continue;
+    }
     const absl::StatusOr<std::optional<Family>> family = ReadFamilyOf(postgres, mapping);
     if (!family.ok()) return family.status();
     const absl::StatusOr<bool> helpless =
@@ -112,12 +129,33 @@ bool IsGuarded(const Mapping& mapping, const Family& family) {
   return std::ranges::count_if(family.guards, fits) == std::ssize(family.members);
 }
 
+absl::Status CheckOnlyWritingPair(Postgres& postgres, const Mapping& mapping) {
+  const Guards own(postgres, mapping.pair, mapping.name, {});
+  const std::string table = GuardedTableOf(mapping);
+  const absl::StatusOr<Rows> found = postgres.Query(
+      absl::Substitute(kOtherWritersQuery, postgres.Quote(table), postgres.Quote(mapping.pair),
+                       postgres.Quote(own.Prefix(Guard::kRows)),
+                       postgres.Quote(own.Prefix(Guard::kPause))),
+      "look for the triggers of other pairs");
+  if (!found.ok() || found->null(0, 0)) return found.status();
+  return absl::FailedPreconditionError(absl::StrCat(
+      "mapping ", mapping.name, " cannot write to ", table,
+      ": another pair writes there, and each would overwrite the other's changes. If that pair is "
+      "gone for good, or this database is a clone, run: ",
+      std::string(found->text(0, 0))));
+}
+
+// The first check spares the table's writers the lock.
 absl::Status SetDraftGuard(Postgres& postgres, const Mapping& mapping, int lock_limit_ms) {
-  return postgres
-      .Query(absl::StrCat("SET LOCAL lock_timeout = ", lock_limit_ms, "; ",
-                          SqlOfDraftTrigger(postgres, mapping)),
-             "make the trigger on " + GuardedTableOf(mapping))
-      .status();
+  if (absl::Status only = CheckOnlyWritingPair(postgres, mapping); !only.ok()) return only;
+  const std::string trying = "make the trigger on " + GuardedTableOf(mapping);
+  const std::string sql =
+      absl::StrCat("BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL lock_timeout = ", lock_limit_ms,
+                   "; ", SqlOfDraftTrigger(postgres, mapping));
+  absl::Status status = postgres.Query(sql, trying).status();
+  if (status.ok()) status = CheckOnlyWritingPair(postgres, mapping);
+  status.Update(postgres.Query(status.ok() ? "COMMIT" : "ROLLBACK", trying).status());
+  return status;
 }
 
 std::string StrayGuard::Sql() const {
@@ -159,7 +197,7 @@ absl::Status CheckReadyForRowIds(client::Client& client, const PostgresOptions& 
                                  const PairConfig& config) {
   if (!HasDrafts(config.mappings)) return absl::OkStatus();
   Records records(client, config.postgres.slot);
-  const absl::StatusOr<Modes> modes = ReadModes(client, records.pair());
+  const absl::StatusOr<Modes> modes = ReadModes(client, config);
   if (!modes.ok()) return modes.status();
   const std::vector<Mapping> projected = ProjectedPart(config, *modes).mappings;
   std::optional<Postgres> postgres;

@@ -14,6 +14,10 @@
 
 namespace fastpath::hybrid {
 
+// FailedPrecondition: another pair writes the mapping's table, or is about to. Two pairs cannot
+// both pass, if each asks after it has set its own trigger.
+absl::Status CheckOnlyWritingPair(Postgres& postgres, const Mapping& mapping);
+
 // These two require a mapping with drafts.
 bool IsGuarded(const Mapping& mapping, const Family& family);
 absl::Status SetDraftGuard(Postgres& postgres, const Mapping& mapping, int lock_limit_ms);

@@ -7,8 +7,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "client/hybrid/modes/draft_guards.h"
 #include "client/hybrid/modes/guards.h"
 #include "client/hybrid/modes/handover.h"
+#include "client/hybrid/modes/leave.h"
 #include "client/hybrid/modes/move_checks.h"
 #include "client/hybrid/state/compared.h"
 #include "client/hybrid/write_behind/backlog.h"
@@ -28,7 +30,7 @@ class Move {
 
   absl::Status Run() {
     const EntityMode before = now();
-    if (before.mode == Mode::kFastpathOnly && !before.next) return absl::OkStatus();
+    if (session_.modes().HasLeft(mapping_.name)) return absl::OkStatus();
     const bool led = FastpathLeads(before.mode) || FastpathLeads(request_.to);
     if (led || before.next) {
       if (absl::Status status = ReadTable(); !status.ok()) return status;
@@ -123,6 +125,7 @@ class Move {
     if (request_.to == Mode::kFastpathOnly) {
       status = CheckNoSecretLeft(*table_);
       if (status.ok()) status = CheckNoOtherReaders(session_, *table_);
+      if (status.ok()) status = CheckLeftTableIsFree(session_.postgres(), mapping_);
     }
     if (status.ok() && request_.to != Mode::kFastpathOnly && !request_.accept_differences)
       status = CheckComparedReads(session_, mapping_, request_.compared_reads);
@@ -152,7 +155,7 @@ class Move {
     session_.Say("verifying all rows");
     absl::Status status;
     if (request_.to == Mode::kFastpath) {
-      status = CheckOnlyWritingPair(session_.postgres(), *table_);
+      status = CheckOnlyWritingPair(session_.postgres(), mapping_);
       // The last write may have been a TRUNCATE.
       if (status.ok()) status = session_.AwaitCopy(mapping_.name);
       if (status.ok()) status = CheckNoRowAside(session_, mapping_);

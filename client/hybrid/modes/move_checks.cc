@@ -10,7 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/substitute.h"
-#include "client/hybrid/modes/guards.h"
+#include "client/hybrid/modes/draft_guards.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/projector/notes.h"
 #include "client/hybrid/setup/foreign_values.h"
@@ -22,16 +22,6 @@
 
 namespace fastpath::hybrid {
 namespace {
-
-// The triggers of drafts name their pair. Those of a leader or a pause only have a hash of it, so
-// $2 and $3 are this entity's prefixes.
-constexpr char kOtherWritersQuery[] = R"(
-SELECT pg_catalog.string_agg(pg_catalog.format('DROP TRIGGER %I ON %s;', tgname, t), ' ')
-FROM pg_catalog.pg_trigger, CAST(tgrelid AS pg_catalog.regclass) t
-WHERE tgrelid = $0 AND tgenabled <> 'D' AND (tgname ~ '^fastpath_(rows|pause)_'
-    AND NOT pg_catalog.starts_with(tgname, $2) AND NOT pg_catalog.starts_with(tgname, $3)
-  OR tgname ~ '^(zz_)?fastpath_drafts_'
-    AND pg_catalog.split_part(pg_catalog.encode(tgargs, 'escape'), E'\\000', 1) <> $1))";
 
 // A publication of all tables or of a schema does not ask for this table.
 constexpr char kOtherReadersQuery[] = R"(WITH family AS (
@@ -173,25 +163,10 @@ absl::Status CheckReadyToLead(ModeSession& session, const EntityTable& table) {
                      "`, which no column has, and PostgreSQL could not refill them. ",
                      "Remove `ttl` from the mapping and from the table first");
   }
-  if (absl::Status only = CheckOnlyWritingPair(session.postgres(), table); !only.ok()) return only;
+  if (absl::Status only = CheckOnlyWritingPair(session.postgres(), mapping); !only.ok())
+    return only;
   if (absl::Status alone = CheckOnlyEntity(session, table); !alone.ok()) return alone;
   return CheckWritable(session.postgres(), table, Led::kRows);
-}
-
-absl::Status CheckOnlyWritingPair(Postgres& postgres, const EntityTable& table) {
-  const Mapping& mapping = table.mapping();
-  const Guards own(postgres, mapping.pair, mapping.name, {});
-  const absl::StatusOr<Rows> found = postgres.Query(
-      absl::Substitute(kOtherWritersQuery, table.relation().id, postgres.Quote(mapping.pair),
-                       postgres.Quote(own.Prefix(Guard::kRows)),
-                       postgres.Quote(own.Prefix(Guard::kPause))),
-      "look for the triggers of other pairs");
-  if (!found.ok() || found->null(0, 0)) return found.status();
-  return Objection("Fastpath cannot lead ", mapping.name, ": another pair writes to ",
-                   QuotedTable(table.relation()),
-                   ", and each would overwrite the other's changes. If that pair is gone for good, "
-                   "or this database is a clone, run: ",
-                   std::string(found->text(0, 0)));
 }
 
 absl::Status CheckNoOtherReaders(ModeSession& session, const EntityTable& table) {

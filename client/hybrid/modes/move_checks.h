@@ -17,9 +17,6 @@ absl::Status CheckMove(const PairConfig& config, const Modes& modes, const Mappi
 absl::Status CheckProtection(ModeSession& session, Mapping mapping);
 // Whether both stores are ready for Fastpath to lead.
 absl::Status CheckReadyToLead(ModeSession& session, const EntityTable& table);
-// Whether no other pair writes the table, or is about to. Two commands cannot both pass, if each
-// asks after it has paused the table.
-absl::Status CheckOnlyWritingPair(Postgres& postgres, const EntityTable& table);
 // Whether PostgreSQL's table can stay behind without misleading a reader.
 absl::Status CheckNoOtherReaders(ModeSession& session, const EntityTable& table);
 // Whether the items have all columns that the file has not left out by name.

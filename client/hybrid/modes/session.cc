@@ -48,7 +48,7 @@ absl::StatusOr<ModeSession> ModeSession::Open(client::Client& client, ModeSessio
         "Fastpath has no state of this pair: start `fastpath-pair run` first");
   }
   if (absl::Status status = session.Lock(); !status.ok()) return status;
-  absl::StatusOr<Modes> modes = ReadModes(client, session.records_.pair());
+  absl::StatusOr<Modes> modes = ReadModes(client, session.config());
   if (!modes.ok()) return modes.status();
   session.modes_ = *std::move(modes);
   return session;

@@ -102,7 +102,7 @@ absl::Status Protect(client::Client& client, const std::string& table,
 }
 
 bool IsLedByFastpath(const api::Table& table) {
-  return table.write_behind().items() || table.write_behind().unfed();
+  return table.write_behind().items() || table.write_behind().unfed() || table.left_pair();
 }
 
 // The store refuses an attribute that is both protected and written behind, even for a moment.

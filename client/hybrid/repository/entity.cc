@@ -11,6 +11,7 @@
 // A token as text. Never-change: processes of different releases exchange tokens.
 //
 //   token := ("w" | "d") "." entity:base64url "." version "." item_version "." position
+//            ["." copy]
 
 namespace fastpath::hybrid {
 namespace {
@@ -39,7 +40,7 @@ bool WriteToken::SeenIn(const Entity* state) const {
 
 void WriteToken::Add(const WriteToken& later) {
   if (later.entity.empty()) return;
-  if (later.entity != entity || deleted || later.deleted) *this = later;
+  if (later.entity != entity || later.copy != copy || deleted || later.deleted) *this = later;
   version = std::max(version, later.version);
   item_version = std::max(item_version, later.item_version);
   position = std::max(position, later.position);
@@ -48,7 +49,7 @@ void WriteToken::Add(const WriteToken& later) {
 std::string WriteToken::ToString() const {
   if (entity.empty()) return "";
   return absl::StrCat(deleted ? "d." : "w.", absl::WebSafeBase64Escape(entity), ".", version, ".",
-                      item_version, ".", position);
+                      item_version, ".", position, copy == 0 ? "" : absl::StrCat(".", copy));
 }
 
 Expected<WriteToken> WriteToken::Parse(std::string_view text) {
@@ -57,7 +58,8 @@ Expected<WriteToken> WriteToken::Parse(std::string_view text) {
   const std::vector<std::string> parts =
       absl::StrSplit(std::string(text.substr(0, kTokenLimitBytes)), '.');
   token.deleted = parts[0] == "d";
-  const bool read = parts.size() == 5 && absl::WebSafeBase64Unescape(parts[1], &token.entity) &&
+  if (parts.size() == 6 && !absl::SimpleAtoi(parts[5], &token.copy)) token.copy = 0;
+  const bool read = parts.size() >= 5 && absl::WebSafeBase64Unescape(parts[1], &token.entity) &&
                     absl::SimpleAtoi(parts[2], &token.version) &&
                     absl::SimpleAtoi(parts[3], &token.item_version) &&
                     absl::SimpleAtoi(parts[4], &token.position);

@@ -39,6 +39,8 @@ struct WriteToken {
   uint64_t item_version = 0;  // The item's version after a write to Fastpath.
   Lsn position = 0;           // PostgreSQL's log position after the commit, as for PairWaiter.
   bool deleted = false;
+  // Names the region's copy of a table that has left its pair, since item versions are regional.
+  uint64_t copy = 0;
 
   // Whether this state of the token's entity certainly includes its writes. Null: no entity.
   bool SeenIn(const Entity* state) const;

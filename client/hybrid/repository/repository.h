@@ -22,6 +22,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "client/client.h"
@@ -75,6 +76,12 @@ struct PublishOptions {
   std::optional<std::string> draft_tag = std::nullopt;
 };
 
+// The draft that the editor saw. With another one, Delete and Snapshot fail with kConflict.
+struct IfDraft {
+  explicit IfDraft(std::string draft_tag) : tag(std::move(draft_tag)) {}
+  std::string tag;
+};
+
 struct SnapshotsOptions {
   uint64_t before = UINT64_MAX;  // Only snapshots with a lower number.
   uint32_t limit = 100;
@@ -112,7 +119,8 @@ struct EntitySnapshot {
 
 class Repository {
  public:
-  // Needs both stores, and the tables that `fastpath-pair run` makes at its first start.
+  // Needs both stores, and the tables that `fastpath-pair run` makes at its first start. Entities
+  // that have left PostgreSQL need only their own tables.
   static Expected<Repository> Open(const std::string& pair_file, RepositoryOptions options = {});
   static Expected<Repository> Open(PairConfig config, RepositoryOptions options = {});
   ~Repository();  // No call may be under way.
@@ -139,10 +147,14 @@ class Repository {
                           const PublishOptions& options = {});
   // Deletes the row and its draft. Its snapshots are listed until the key gets a new row.
   Expected<Saved> Delete(const client::Key& key, uint64_t seen, client::CallOptions options = {});
+  Expected<Saved> Delete(const client::Key& key, uint64_t seen, const IfDraft& draft,
+                         client::CallOptions options = {});
 
   // Appends a copy of the entity's latest state to its snapshots.
   Expected<EntitySnapshot> Snapshot(const client::Key& key, const std::string& note = "",
                                     client::CallOptions options = {});
+  Expected<EntitySnapshot> Snapshot(const client::Key& key, const std::string& note,
+                                    const IfDraft& draft, client::CallOptions options = {});
   // Newest first, up to the limit or about 1 MB. An empty answer says that no older one remains.
   Expected<std::vector<EntitySnapshot>> Snapshots(const client::Key& key,
                                                   const SnapshotsOptions& options = {});

@@ -358,13 +358,13 @@ absl::StatusOr<Choices> OpenChoices(client::Client& client, const PostgresOption
   const bool first_pair = absl::IsFailedPrecondition(records.status());  // No table has records.
   if (first_pair) records = std::vector<std::optional<MappingRecord>>(names.size());
   if (!records.ok()) return records.status();
-  const absl::StatusOr<Modes> modes =
-      first_pair ? Modes() : ReadModes(client, config.postgres.slot);
+  absl::StatusOr<Modes> modes = first_pair ? Modes() : ReadModes(client, config.postgres.slot);
   if (!modes.ok()) return modes.status();
+  MarkLeft(*tables, config, *modes);
   Chooser chooser(config, postgres);
   for (size_t i = 0; i < names.size(); ++i) {
     const Mapping& mapping = config.mappings[i];
-    if (!only.empty() && !Has(only, mapping.name)) continue;
+    if ((!only.empty() && !Has(only, mapping.name)) || modes->HasLeft(mapping.name)) continue;
     const auto table = std::ranges::find(*tables, mapping.into, &api::Table::name);
     MappingPast past{table == tables->end() ? nullptr : &*table, std::move((*records)[i]),
                      modes->Of(mapping.name)};

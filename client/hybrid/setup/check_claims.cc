@@ -16,7 +16,8 @@ absl::StatusOr<std::vector<RefusedMapping>> CheckClaims(Postgres& postgres, Reco
                                                         const PairConfig& config) {
   const auto tables = records.client().ListTables().Wait();
   if (!tables.ok()) return ToStatus(tables.failure(), "list the tables");
-  const Modes modes = ReadModes(records.client(), records.pair()).value_or(Modes());
+  Modes modes = ReadModes(records.client(), records.pair()).value_or(Modes());
+  MarkLeft(*tables, config, modes);
   std::vector<RefusedMapping> refused;
   std::map<std::string, std::vector<Claimant>> by_table;
   for (const Mapping& mapping : config.mappings) {

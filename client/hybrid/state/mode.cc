@@ -68,6 +68,11 @@ EntityMode Modes::Of(const std::string& entity) const {
   return found == entities.end() ? EntityMode() : found->second;
 }
 
+bool Modes::HasLeft(const std::string& entity) const {
+  const EntityMode now = Of(entity);
+  return now.mode == Mode::kFastpathOnly && !now.next;
+}
+
 absl::StatusOr<Modes> ReadModes(client::Client& client, const std::string& pair,
                                 client::CallOptions options) {
   const client::Key key(kPairTable, pair + "/modes");
@@ -79,6 +84,26 @@ absl::StatusOr<Modes> ReadModes(client::Client& client, const std::string& pair,
   return absl::FailedPreconditionError(absl::StrCat("the item \"", pair, "/modes\" of the table ",
                                                     kPairTable,
                                                     " is damaged, or a newer version wrote it"));
+}
+
+void MarkLeft(const std::vector<api::Table>& tables, const PairConfig& config, Modes& modes) {
+  for (const api::Table& table : tables) {
+    if (!table.left_pair()) continue;
+    for (const Mapping& mapping : config.mappings) {
+      if (mapping.into == table.name())
+        modes.entities[mapping.name] = {Mode::kFastpathOnly, true, std::nullopt, "", mapping.into};
+    }
+  }
+}
+
+absl::StatusOr<Modes> ReadModes(client::Client& client, const PairConfig& config,
+                                client::CallOptions options) {
+  absl::StatusOr<Modes> modes = ReadModes(client, config.postgres.slot, options);
+  if (!modes.ok()) return modes;
+  const auto tables = client.ListTables(options).Wait();
+  if (!tables.ok()) return ToStatus(tables.failure(), "list the tables");
+  MarkLeft(*tables, config, *modes);
+  return modes;
 }
 
 absl::Status SaveModes(client::Client& client, const std::string& pair, Modes& modes) {
@@ -108,6 +133,7 @@ PairConfig ProjectedPart(PairConfig config, const Modes& modes) {
 
 bool SameProjectedPart(const PairConfig& config, const Modes& a, const Modes& b) {
   return std::all_of(config.mappings.begin(), config.mappings.end(), [&](const Mapping& each) {
+    if (a.HasLeft(each.name)) return true;
     return FastpathLeads(a.Of(each.name).mode) == FastpathLeads(b.Of(each.name).mode) &&
            IsEnforced(a, each.name) == IsEnforced(b, each.name);
   });

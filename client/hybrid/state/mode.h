@@ -59,16 +59,23 @@ struct Modes {
   std::vector<std::string> switched;  // The tables that become writable when read-only mode ends.
 
   EntityMode Of(const std::string& entity) const;
+  bool HasLeft(const std::string& entity) const;  // Its move to kFastpathOnly is finished.
 };
 
 // `pair`: the name of the replication slot. FailedPrecondition: the record has an unknown mode.
 absl::StatusOr<Modes> ReadModes(client::Client& client, const std::string& pair,
                                 client::CallOptions options = {});
+// An entity whose table has the mark `left_pair` is in the mode kFastpathOnly, whatever the record
+// says. So that mode outlasts the record, and holds in every region.
+void MarkLeft(const std::vector<api::Table>& tables, const PairConfig& config, Modes& modes);
+absl::StatusOr<Modes> ReadModes(client::Client& client, const PairConfig& config,
+                                client::CallOptions options = {});  // The record, and the marks.
 // Raises the revision. Aborted: the record has changed since it was read.
 absl::Status SaveModes(client::Client& client, const std::string& pair, Modes& modes);
 
 // The file with only the mappings that PostgreSQL leads. Those with a chosen mode are protected.
 PairConfig ProjectedPart(PairConfig config, const Modes& modes);
+// `b` is the later one, and needs no marks.
 bool SameProjectedPart(const PairConfig& config, const Modes& a, const Modes& b);
 
 }  // namespace fastpath::hybrid

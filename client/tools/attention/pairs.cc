@@ -19,6 +19,8 @@ using model::Type;
 constexpr int64_t kReportAgeLimit_ms = 20'000;
 constexpr int64_t kPairFarBehind_ms = 30'000;
 constexpr int64_t kLargestRecordNumber = int64_t{1} << 52;  // A thousand times it still fits.
+constexpr int64_t kRecentError_ms = 60'000;  // A daemon repeats an error while its cause lasts.
+constexpr std::string_view kSeeLog = "look at the log";
 constexpr char kLedByFastpath[] = "led by Fastpath";
 
 // The records of one pair.
@@ -100,6 +102,10 @@ void JudgeDaemon(const PairRecords& records, int64_t now_ms, Pair& pair) {
   for (const std::string& error : TextsIn(status, "errors")) {
     const std::vector<std::string> parts = absl::StrSplit(error, absl::MaxSplits(' ', 2));
     if (parts.size() == 3) pair.errors.push_back({NumberOfText(parts[0]), parts[1], parts[2]});
+    const bool explains = parts.size() == 3 && parts[1].empty() &&
+                          now_ms - 1000 * NumberOfText(parts[0]) < kRecentError_ms;
+    if (explains && pair.doubt.ends_with(kSeeLog))
+      pair.doubt.replace(pair.doubt.size() - kSeeLog.size(), kSeeLog.size(), parts[2]);
   }
 }
 

@@ -168,6 +168,7 @@ void DescribeWriteSettings(JsonWriter& json, const api::Table& table) {
   if (table.needs_project_right()) json.Name("needs_project_right").Bool(true);
   if (!table.fresh_pair().empty()) json.Name("fresh_pair").String(table.fresh_pair());
   if (table.sql_copy()) json.Name("sql_copy").Bool(true);
+  if (table.left_pair()) json.Name("left_pair").Bool(true);
   if (table.recovery_days() != 0) json.Name("recovery_days").Number(table.recovery_days());
   if (table.has_stream()) DescribeStream(json.Name("stream"), table.stream());
   if (const auto& earlier = table.earlier_streams(); !earlier.empty()) {

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/tools/mirror/mirror.h"
+#include "client/tools/mirror/too_large.h"
 #include "client/tools/mirror/watch.h"
 
 namespace fastpath::client::mirror {
@@ -89,6 +90,11 @@ absl::Status Reverse(const Setup& setup, const SetReadOnly& set_read_only, bool 
   };
   absl::Status status = check(*known);
   if (!status.ok()) return status;
+  status = NoteItemsTooLarge(setup, Sides(setup, *known, {setup.stop, setup.patience}));
+  if (absl::IsCancelled(status)) return status;
+  if (!status.ok())
+    setup.note(absl::StrCat("cannot look for items that DynamoDB refuses: ", status.message()));
+  status = absl::OkStatus();
   const absl::StatusOr<std::string> unwatched = CheckLateWrites(setup, *known, overwrite_late);
   if (!unwatched.ok()) return unwatched.status();
   if (known->made_read_only) {

@@ -148,11 +148,12 @@ class ModesTest(unittest.TestCase):
         self.refuses("no way back", "mode", "@", "fastpath")
         self.assertIsNone(self.set(1, "n", 1))
         self.daemon.do("owed", "--wait")
-        self.assertEqual(self.sql("SELECT count(*) FROM @ WHERE id = 1"), "0")
-        self.assertEqual(self.psql("DELETE FROM @"), "55000")
+        self.assertEqual(self.sql("SELECT count(*) FROM @_left WHERE id = 1"), "0")
+        self.assertEqual(self.psql("SELECT FROM @"), "42P01")
         self.assertEqual(self.daemon.end(), 0)
         self.daemon.do("drop", "--forget")
-        self.refuses("Fastpath leads the table whole", "load")
+        self.assertEqual(self.shown()["mode"], "fastpath-only")
+        self.refuses("whole", "load")
 
     def test_only_one_pair_leads_a_table_and_its_readers_keep_it_fed(self):
         self.begin("cards")

@@ -196,6 +196,21 @@ class WriteBehind(drafts.Case):
         fastpath.start()
         self.client = drafts.sdk(self.world)
 
+    def test_a_save_on_older_disks_keeps_the_newer_columns_of_other_drafts(self):
+        self.begin("overtaken")
+        self.save(3, draft="kept by the disk")
+        self.drain()
+        with self.undone():
+            self.save(3, draft="only in PostgreSQL")
+            self.drain()
+            self.assertEqual(self.daemon.end(), 0)
+        self.save(3, cursor=7)
+        self.daemon.start()
+        self.drain()
+        self.projected()
+        self.assertEqual(self.row(3), "first|only in PostgreSQL|7")
+        self.daemon.do("verify", "--strict")
+
     def test_a_running_daemon_and_an_iterator_notice_older_disks(self):
         self.begin("older")
         self.world.fastpath.do("table", "update", "older", "--stream", "keys")

@@ -383,6 +383,21 @@ class LateWrites(Day):
         self.assertEqual([key["s"] for key in mirror.status()["late_keys"]], [key_of(9)["s"]])
         self.assertIn("1 of the items differ", mirror.do("finish", *self.going_back(), code=1))
 
+    def test_reverse_names_the_items_that_dynamodb_would_refuse(self) -> None:
+        mirror = self.begin("refused")
+        run = self.follow()
+        mirror.do("finish", "--close-stream")
+        self.assertEqual(run.wait(), 0)
+
+        def nested(levels: int) -> Json:
+            return dict(M=dict(a=nested(levels - 1))) if levels > 1 else dict(N="1")
+        values = {11: nested(32), 12: nested(33), 13: dict(L=[dict(N="15")] * 120_000), 14: dict(L=[dict(N="1.5")] * 120_000)}
+        for number, value in values.items():
+            self.new.db.put_item(TableName="refused", Item=key_of(number) | dict(value=value))
+        said = mirror.do("reverse")
+        for words in ("would refuse 2 of the items", "over 32 levels", "over 400 KiB"):
+            self.assertIn(words, said)
+
     def test_a_stream_that_fails_to_open_or_is_closed_after_reverse_is_told(self) -> None:
         mirror = self.begin("unwatched")
         run = self.follow()

@@ -68,6 +68,8 @@ def a_late_mount_and_a_wrong_date_delete_nothing(place):
     second = put(place, 2)
     await_warning(place, "archive of table shop", "is not mounted")
     assert "\nfastpath_archive_warnings 0\n" not in node.ask("/metrics")[1]
+    time.sleep(2)  # The archiver's news reach the node's next report.
+    assert "--recovery off" in place.sh("fastpath table delete shop", code=1)
     share.rename(mount)  # This fails if the node has written there.
     archived(place, second)
     await_calm(place)

@@ -109,13 +109,15 @@ class RowIdHistory {
   void Save() {
     const std::string id = model::RowIdOf(model::EncodeItem(group_->Item("a"))).row;
     const std::string text = absl::StrCat(id, "#", ++serial_);
-    api::UpdateTree update = Set("draft", S(text));
+    const bool only_count = Below(3) == 0;
+    api::UpdateTree update = only_count ? api::UpdateTree() : Set("draft", S(text));
     update.MergeFrom(Add("note", 1));
     const api::Code code = Run(UpdateOf(S("a"), update)).code();
     ++seen_[api::Code_Name(code)];
     ASSERT_EQ(code, id.empty() ? api::NO_ROW : api::OK);
     if (id.empty()) return;
-    last_saves_[id] = text;
+    if (!only_count) last_saves_[id] = text;
+    if (!only_count) serials_[text] = serial_;
     ++saves_[id];
   }
 
@@ -167,7 +169,14 @@ class RowIdHistory {
         ++seen_["ended"];
       }
       if (!owed.values().empty() && owed.row() == row_.id && owed.saved() > row_.saved) {
-        row_.drafts = ItemOf(owed.values());
+        model::Item drafts = ItemOf(owed.values());
+        for (const api::Owed::Older& older : owed.older()) {
+          if (older.saved() <= row_.saved) drafts.Set(older.name(), *row_.drafts.Find(older.name()));
+        }
+        EXPECT_TRUE(restores_ > 1 || serials_[drafts.Find("draft")->text()] >=
+                                         serials_[row_.drafts.Find("draft")->text()])
+            << "an older text replaces " << row_.drafts.Find("draft")->text();
+        row_.drafts = std::move(drafts);
         row_.saved = owed.saved();
         kept_.insert(row_.drafts.Find("draft")->text());
         Commit(Below(2) == 0);
@@ -205,6 +214,7 @@ class RowIdHistory {
         set_back_.insert(dump_.id);
         row_ = dump_;
         ++seen_["PostgreSQL restored"];
+        ++restores_;
         return LoseSlot();
       case 5:
         return RestoreFastpath();
@@ -225,6 +235,7 @@ class RowIdHistory {
     for (const auto& [id, text] : std::exchange(last_saves_, {})) set_back_.insert(id);
     set_back_.insert(row_.id);
     ++seen_["Fastpath restored"];
+    ++restores_;
     LoseSlot();
   }
 
@@ -242,6 +253,8 @@ class RowIdHistory {
   std::vector<command::Command> receipts_;
   std::map<std::string, std::string> last_saves_;  // By the id of their row, as the next one.
   std::map<std::string, int64_t> saves_;
+  std::map<std::string, int> serials_;  // By text.
+  int restores_ = 0;
   std::set<std::string> set_back_;  // Ids whose counters a restore may have lowered.
   std::set<std::string> kept_;      // Texts that have reached their row, or the list.
 };

@@ -212,7 +212,7 @@ TEST_F(RowIds, ALateReceiptUndoesNeitherOwingAgainNorAnEnd) {
   Insert("x", "first");
   Save("saved");
   const command::Command late = ReceiptOf(K(S("a")), Owed().version());
-  Send({.row = "x", .left_out = true});
+  Send({.row = "x", .left_out = true, .copy = true});
   group_.Run(late);
   EXPECT_EQ(State(), "x saved, owes saved");
   Insert("y", "second");
@@ -228,6 +228,51 @@ TEST_F(RowIds, ALateReceiptUndoesNeitherOwingAgainNorAnEnd) {
   EXPECT_EQ(State(), "z last, owes last, ended next");
   group_.Run(ReceiptOf(K(S("a")), Owed().version(), "a constraint"));
   EXPECT_EQ(State(), "z last, owes last");
+}
+
+TEST_F(RowIds, TheEchoOfAnEarlierSaveLeavesAPendingOneAlone) {
+  Insert("x", "first");
+  Save("second");
+  const uint64_t delivered = Id().saved;
+  Save("third");
+  const uint64_t pending = Owed().version();
+  Send({.row = "x", .saved = delivered, .columns = Text("second")});
+  EXPECT_EQ(Owed().version(), pending);
+}
+
+TEST_F(RowIds, ASaveAfterASetBackKeepsTheColumnsOfOtherDrafts) {
+  Insert("x", "first");
+  Save("before");
+  const uint64_t known = Id().saved;
+  group_.NextStamp(known + 100);
+  group_.Run(UpdateOf(S("a"), Set("note", S("after"))));
+  group_.Run(UpdateOf(S("a"), Set("note", S("again"))));
+  ASSERT_EQ(Owed().older_size(), 1);
+  EXPECT_EQ(Owed().older(0).name(), "draft");
+  EXPECT_EQ(Owed().older(0).saved(), known);
+  Send({.row = "x", .saved = known - 1, .columns = Text("behind"), .copy = true});
+  EXPECT_EQ(State(), "x before, owes before");
+  Send({.row = "x", .saved = known + 50, .columns = Text("lost"), .copy = true});
+  EXPECT_EQ(State(), "x lost, owes lost");
+  EXPECT_EQ(TextIn(group_.Item("a"), "note"), "again");
+}
+
+TEST_F(RowIds, ATableThatLeavesItsPairKeepsOnlyItsItems) {
+  Insert("x", "first");
+  Save("saved");
+  const auto rows = [&](uint32_t space) {
+    return group_.replica->Rows(group_.replica->machine().DataRange(space)).size();
+  };
+  EXPECT_EQ(rows(kFenceSpace) + rows(kOwedSpace), 2u);
+  table_.clear_fence_space();
+  table_.clear_write_behind();
+  table_.set_left_pair(true);
+  Revise();
+  group_.Restart();
+  EXPECT_EQ(rows(kFenceSpace) + rows(kOwedSpace), 0u);
+  EXPECT_EQ(Send({.row = "y", .columns = Text("late")}), "INVALID");
+  EXPECT_EQ(State(), "x saved");
+  EXPECT_EQ(group_.Run(DeleteOf(S("a"))).code(), api::OK);
 }
 
 TEST_F(RowIds, AStaleRowLeavesTheDrafts) {

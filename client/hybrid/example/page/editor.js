@@ -162,10 +162,9 @@ function actOnDraft(editor, name, work) {
 
 const publish = (editor) => actOnDraft(editor, "publish", (write, body) => write("POST", "/publish", body));
 
-const takeSnapshot = (editor) => actOnDraft(editor, "snapshot", async (write, body, text) => {
+const takeSnapshot = (editor) => actOnDraft(editor, "snapshot", async (write, body) => {
   const answer = await write("POST", "/snapshots", body);
   if ("quota_left" in answer) $("quota").textContent = `${answer.quota_left} left today`;
-  if (answer.text !== text) throw new Error("The draft changed at that moment, and the snapshot has the newer text.");
 });
 
 function typeTitle() {

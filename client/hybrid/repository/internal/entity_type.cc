@@ -80,7 +80,9 @@ Expected<client::WriteAnswer> Request::UpdateItem(const client::Update& update,
                stores.fastpath.Update(key, update, std::move(options)));
 }
 
-WriteToken Request::NewToken() const { return {.entity = MappedKey(type.mapping.name, key)}; }
+WriteToken Request::NewToken() const {
+  return {.entity = MappedKey(type.mapping.name, key), .copy = type.copy};
+}
 
 Error Request::Mismatch(uint64_t seen, EntityPtr current) const {
   const std::string name = absl::StrCat(type.mapping.name, " ", KeyValueText(key.partition),

@@ -26,6 +26,7 @@ struct EntityType {
   ModeWatch* modes = nullptr;
   std::atomic<Mode> mode{Mode::kFastpathReads};
   std::atomic<EntityType*> shape{this};  // The type whose items serve reads.
+  std::atomic<uint64_t> copy{0};         // As in WriteToken.
   std::atomic<bool> has_snapshot_table{false};
   EntityCache cache;
 };

@@ -24,7 +24,7 @@ Done CheckPrepared(const EntityType& type, const api::Table& table) {
   };
   // An item without an id would hide its drafts from this repository.
   const bool has_ids = table.write_behind().row_ids() && !table.write_behind().adopting();
-  if (table.write_behind().items() || table.write_behind().unfed() ||
+  if (table.write_behind().items() || table.write_behind().unfed() || table.left_pair() ||
       (table.fence_space() != 0 && absl::c_all_of(mapping.write_behind, owed) &&
        (has_ids || !type.has_drafts()))) {
     return client::Nothing();
@@ -53,6 +53,13 @@ void ReadPairDelay(Stores& stores) {
   if (!got.ok() || !got->item) return;
   const int64_t delay_us = Entity{*std::move(got->item)}.Integer("delay_us");
   if (delay_us > 0) stores.pair_delay_us = delay_us;
+}
+
+// The mark follows the mode.
+void LookForMark(Stores& stores, EntityType& type) {
+  if (type.mode != Mode::kFastpathOnly || type.copy != 0) return;
+  const auto table = stores.fastpath.DescribeTable(type.mapping.into).Wait();
+  if (table.ok() && table->left_pair()) type.copy = table->created();
 }
 
 }  // namespace
@@ -100,6 +107,7 @@ Done EntityTypes::Bind(EntityType& type, Mode mode, std::optional<Postgres>& pos
   }
   if (!table.ok()) return ErrorOfRead(table.failure());
   if (Done prepared = CheckPrepared(type, *table); !prepared.ok()) return prepared;
+  if (table->left_pair()) type.copy = table->created();
   if (table->writes_change()) {  // Some groups may not owe drafts yet, or have no stream.
     const auto active = stores_.fastpath.WaitUntilActive(table->name()).Wait();
     if (!active.ok()) return ErrorOfRead(active.failure());
@@ -113,8 +121,7 @@ Done EntityTypes::Open() {
       OpenChoices(stores_.fastpath, stores_.postgres, stores_.config, stores_.options.entities);
   if (!open.ok()) return ErrorOf(open.status());
   if (!open->empty()) return Error{ErrorClass::kInvalid, std::string(RefusalOf(*open).message())};
-  const std::string& pair = stores_.config.postgres.slot;
-  const absl::StatusOr<Modes> modes = ReadModes(stores_.fastpath, pair);
+  const absl::StatusOr<Modes> modes = ReadModes(stores_.fastpath, stores_.config);
   if (!modes.ok()) return ErrorOf(modes.status());
   std::optional<Postgres> postgres;
   for (const auto& [name, type] : types_) {
@@ -125,8 +132,9 @@ Done EntityTypes::Open() {
       stores_.options.stale_share < 1 &&
       absl::c_any_of(types_, [](const auto& named) { return named.second->cache.enabled(); });
   modes_.emplace(
-      stores_.fastpath, pair, [this](const Modes& now) { Adopt(now); },
+      stores_.fastpath, stores_.config, [this](const Modes& now) { Adopt(now); },
       [this, adapts] {
+        for (const auto& [name, type] : types_) LookForMark(stores_, *type);
         if (!adapts) return;
         ReadPairDelay(stores_);
         for (const auto& [name, type] : types_) type->cache.Review();
@@ -140,7 +148,7 @@ void EntityTypes::Adopt(const Modes& modes) {
   stores_.read_only = modes.read_only != ReadOnly::kOff;
   bool changed = false;
   for (const auto& [name, type] : types_) {
-    if (!type->table) continue;  // There is no way back from kFastpathOnly.
+    if (type->mode == Mode::kFastpathOnly) continue;  // There is no way back.
     const EntityMode now = modes.Of(name);
     const auto shape = types_.find(now.shape);
     const bool shaped = shape != types_.end() && shape->second->table && !FastpathLeads(now.mode);

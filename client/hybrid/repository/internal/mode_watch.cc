@@ -30,10 +30,11 @@ bool IsEqual(const BoundMapping& mapping, const client::Key& key,
 
 }  // namespace
 
-ModeWatch::ModeWatch(client::Client& client, std::string pair, OnChange on_change,
+ModeWatch::ModeWatch(client::Client& client, const PairConfig& config, OnChange on_change,
                      std::function<void()> on_look, std::chrono::milliseconds look_every)
     : client_(client),
-      pair_(std::move(pair)),
+      config_(config),
+      pair_(config.postgres.slot),
       on_change_(std::move(on_change)),
       on_look_(std::move(on_look)),
       look_every_(look_every),
@@ -48,6 +49,11 @@ absl::Status ModeWatch::Refresh(client::CallOptions options) {
   const bool news =
       !told_ || modes->revision > *told_ || (modes->revision < *told_ && asked > told_at_);
   if (!news) return absl::OkStatus();
+  if (!told_ || modes->revision < *told_) {
+    const auto tables = client_.ListTables(options).Wait();
+    if (!tables.ok()) return ToStatus(tables.failure(), "list the tables");
+    MarkLeft(*tables, config_, *modes);
+  }
   told_ = modes->revision;
   told_at_ = std::chrono::steady_clock::now();
   on_change_(*modes);

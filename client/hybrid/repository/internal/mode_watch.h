@@ -4,7 +4,7 @@
 // The modes may be out of date. That cannot lose a write, since each store refuses what it does not
 // lead. After such a refusal, call Refresh and try again.
 //
-// Threads: any but the client's; it has one of its own. Ownership: the client outlives it.
+// Threads: any but the client's; it has one of its own. Ownership: its arguments outlive it.
 #pragma once
 
 #include <chrono>
@@ -33,9 +33,9 @@ class ModeWatch {
   // Called with the first modes and with each change, one call at a time. It must not call Refresh.
   using OnChange = std::function<void(const Modes&)>;
 
-  // `pair`: the name of the replication slot. Call Refresh to learn the first modes at once.
+  // Call Refresh to learn the first modes at once.
   // `on_look` runs on its thread after each regular reading of the modes.
-  ModeWatch(client::Client& client, std::string pair, OnChange on_change,
+  ModeWatch(client::Client& client, const PairConfig& config, OnChange on_change,
             std::function<void()> on_look, std::chrono::milliseconds look_every);
   ~ModeWatch() = default;  // The worker first compares the reads that still wait.
 
@@ -58,6 +58,7 @@ class ModeWatch {
   absl::Status CompareAll(const Binding& binding, const std::vector<Read>& reads);
 
   client::Client& client_;
+  const PairConfig& config_;
   const std::string pair_;
   const OnChange on_change_;
   const std::function<void()> on_look_;

@@ -59,6 +59,16 @@ bool IsForeign(const WriteToken& token, const std::string& name) {
          !(token.entity.starts_with(name) && token.entity[name.size()] == '/');
 }
 
+// Refuses a token whose write may not have arrived from its region. A process that has not seen the
+// mark yet cannot be in another region.
+Expected<EntityType*> ForToken(Expected<EntityType*> type, const WriteToken& token) {
+  if (!type.ok() || token.copy == 0 || IsForeign(token, (*type)->mapping.name)) return type;
+  if (const uint64_t copy = (*type)->copy; copy == 0 || copy == token.copy) return type;
+  return (*type)->Invalid(
+      "the token is from another region, or from before a restore, so this table may lack its "
+      "write. Read in that region, or without the token");
+}
+
 // There is none if the access key comes from a pipe, which can be read only once.
 std::optional<client::Client> SecondClient(const client::Options& options) {
   const char* const key_file =
@@ -167,7 +177,7 @@ Expected<Fetched> Repository::Get(const client::Key& key, const ReadOptions& opt
   }
   const Instant begun = SteadyNow();
   repository::Stores& stores = impl_->stores;
-  const Expected<EntityType*> type = impl_->types.Of(key);
+  const Expected<EntityType*> type = ForToken(impl_->types.Of(key), options.after);
   const bool written = type.ok() && !options.after.entity.empty() &&
                        options.after.entity == MappedKey(key.table, key);
   const WriteToken& after = written ? options.after : impl_->no_token;
@@ -193,7 +203,7 @@ Expected<Fetched> Repository::Get(const client::Key& key, const ReadOptions& opt
 
 Expected<Listed> Repository::Query(const std::string& entity, const client::Literal& partition,
                                    const client::QueryOptions& query, const ReadOptions& options) {
-  Expected<EntityType*> type = impl_->types.Named(entity);
+  Expected<EntityType*> type = ForToken(impl_->types.Named(entity), options.after);
   const bool several = !query.index.empty() && partition.value().is(model::Type::kList);
   if (type.ok() && !several && !repository::IsKeyValue(partition.value())) {
     type = (*type)->Invalid("a partition key is a string, a number or bytes");
@@ -235,14 +245,28 @@ Expected<Saved> Repository::Publish(const client::Key& key, const client::Item& 
 Expected<Saved> Repository::Delete(const client::Key& key, uint64_t seen,
                                    client::CallOptions options) {
   return impl_->Serve<Saved>(impl_->deletes, impl_->types.Of(key), key, options.deadline,
-                             [&](Request& request) { return DeleteEntity(request, seen); });
+                             [&](Request& request) { return DeleteEntity(request, seen, {}); });
+}
+
+Expected<Saved> Repository::Delete(const client::Key& key, uint64_t seen, const IfDraft& draft,
+                                   client::CallOptions options) {
+  return impl_->Serve<Saved>(
+      impl_->deletes, impl_->types.Of(key), key, options.deadline,
+      [&](Request& request) { return DeleteEntity(request, seen, draft.tag); });
 }
 
 Expected<EntitySnapshot> Repository::Snapshot(const client::Key& key, const std::string& note,
                                               client::CallOptions options) {
   return impl_->Serve<EntitySnapshot>(
       impl_->snapshots, impl_->types.Of(key), key, options.deadline,
-      [&](Request& request) { return TakeSnapshot(request, note); });
+      [&](Request& request) { return TakeSnapshot(request, note, {}); });
+}
+
+Expected<EntitySnapshot> Repository::Snapshot(const client::Key& key, const std::string& note,
+                                              const IfDraft& draft, client::CallOptions options) {
+  return impl_->Serve<EntitySnapshot>(
+      impl_->snapshots, impl_->types.Of(key), key, options.deadline,
+      [&](Request& request) { return TakeSnapshot(request, note, draft.tag); });
 }
 
 Expected<std::vector<EntitySnapshot>> Repository::Snapshots(const client::Key& key,

@@ -151,8 +151,9 @@ EntitySnapshot SnapshotOf(const Entity& stored) {
 }
 
 // Reads the last number before the entity, so that a higher number never has an older state.
-// kConflict: another call took the number.
-Expected<EntitySnapshot> TrySnapshot(Request& request, const std::string& note) {
+// kConflict without a current entity: another call took the number.
+Expected<EntitySnapshot> TrySnapshot(Request& request, const std::string& note,
+                                     const NamedDraft& tag) {
   const auto last = ReadStored(request, {.limit = 1}, MissingTableIsNotFound);
   if (!last.ok()) return last.error();
   const Expected<int64_t> row_us = ReadRowTimeAsAllowed(request);
@@ -163,6 +164,7 @@ Expected<EntitySnapshot> TrySnapshot(Request& request, const std::string& note) 
   const Entity& entity = **read;
   request.store = Store::kFastpath;
   if (entity.only_row) return Error{ErrorClass::kUnavailable, "Fastpath does not answer"};
+  if (NamesDraft(tag) && entity.draft_tag != *tag) return OtherDraft(request, read);
   client::Item item =
       client::MakeItem({{"entity", client::Binary(KeyBytes(request.key))},
                         {"number", last->empty() ? 1 : last->front().Integer("number") + 1},
@@ -182,12 +184,14 @@ Expected<EntitySnapshot> TrySnapshot(Request& request, const std::string& note) 
 
 }  // namespace
 
-Expected<EntitySnapshot> TakeSnapshot(Request& request, const std::string& note) {
+Expected<EntitySnapshot> TakeSnapshot(Request& request, const std::string& note,
+                                      const NamedDraft& tag) {
+  if (Done named = CheckNamedDraft(request.type, tag); !named.ok()) return named.error();
   request.store = Store::kFastpath;
   if (Done made = EnsureSnapshotTable(request); !made.ok()) return made.error();
   while (SteadyNow() < request.until) {
-    Expected<EntitySnapshot> taken = TrySnapshot(request, note);
-    if (!taken.is(ErrorClass::kConflict)) return taken;
+    Expected<EntitySnapshot> taken = TrySnapshot(request, note, tag);
+    if (!taken.is(ErrorClass::kConflict) || taken.error().current != nullptr) return taken;
   }
   return Error{ErrorClass::kDeadline, "the snapshot got no number before the deadline"};
 }

@@ -11,11 +11,12 @@
 // Threads: any; calls block.
 #pragma once
 
-#include "client/hybrid/repository/internal/entity_type.h"
+#include "client/hybrid/repository/internal/write.h"
 
 namespace fastpath::hybrid::repository {
 
-Expected<EntitySnapshot> TakeSnapshot(Request& request, const std::string& note);
+Expected<EntitySnapshot> TakeSnapshot(Request& request, const std::string& note,
+                                      const NamedDraft& tag);
 Expected<std::vector<EntitySnapshot>> ListSnapshots(Request& request,
                                                     const SnapshotsOptions& options);
 // Call it before an entity that Fastpath leads is created. No daemon notes that birth.

@@ -89,6 +89,10 @@ Done CheckTag(const EntityType& type, const std::string& draft_tag) {
 
 }  // namespace
 
+Done CheckNamedDraft(const EntityType& type, const NamedDraft& tag) {
+  return NamesDraft(tag) ? CheckTag(type, *tag) : client::Nothing();
+}
+
 Expected<Saved> AutosaveEntity(Request& request, const client::Item& drafts,
                                const std::string& draft_tag) {
   const EntityType& type = request.type;
@@ -137,9 +141,7 @@ Expected<Saved> PublishEntity(Request& request, const client::Item& changes, uin
         "Publish needs the option draft_tag: the tag of the draft that the editor saw, or "
         "kNewestDraft");
   }
-  if (options.draft_tag && *options.draft_tag != kNewestDraft) {
-    if (Done named = CheckTag(type, *options.draft_tag); !named.ok()) return named.error();
-  }
+  if (Done named = CheckNamedDraft(type, options.draft_tag); !named.ok()) return named.error();
   Expected<SortedChanges> sorted = Sort(request, changes);
   if (!sorted.ok()) return sorted.error();
   for (const auto& [target, source] : options.copy) {
@@ -156,9 +158,10 @@ Expected<Saved> PublishEntity(Request& request, const client::Item& changes, uin
   return EditItem(request, changes, seen, options);
 }
 
-Expected<Saved> DeleteEntity(Request& request, uint64_t seen) {
+Expected<Saved> DeleteEntity(Request& request, uint64_t seen, const NamedDraft& tag) {
   if (Done allowed = CheckWritable(request, seen, false); !allowed.ok()) return allowed.error();
-  return FastpathLeads(request.mode) ? DeleteItem(request, seen) : DeleteRow(request, seen);
+  if (Done named = CheckNamedDraft(request.type, tag); !named.ok()) return named.error();
+  return (FastpathLeads(request.mode) ? DeleteItem : DeleteRow)(request, seen, tag);
 }
 
 Error ExplainMismatch(Request& request, uint64_t seen) {

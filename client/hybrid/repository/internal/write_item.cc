@@ -188,8 +188,8 @@ Expected<Base> ReadBase(Request& request, absl::FunctionRef<bool(const EntityPtr
 }
 
 // For an entity that Fastpath leads. The condition holds while its item has the named draft.
-Expected<Condition> ItemHasDraft(Request& request, const std::optional<std::string>& draft_tag) {
-  if (!draft_tag || *draft_tag == kNewestDraft) return Condition();
+Expected<Condition> ItemHasDraft(Request& request, const NamedDraft& draft_tag) {
+  if (!NamesDraft(draft_tag)) return Condition();
   Expected<Base> base = ReadBase(
       request, [&](const EntityPtr& entity) { return entity && entity->draft_tag == *draft_tag; });
   if (!base.ok()) return base.error();
@@ -266,8 +266,10 @@ Expected<Saved> EditItem(Request& request, const client::Item& changes, uint64_t
   return saved;
 }
 
-Expected<Saved> DeleteItem(Request& request, uint64_t seen) {
-  client::DeleteOptions options(ItemIs(request.type, seen));
+Expected<Saved> DeleteItem(Request& request, uint64_t seen, const NamedDraft& tag) {
+  Expected<Condition> has_draft = ItemHasDraft(request, tag);
+  if (!has_draft.ok()) return has_draft.error();
+  client::DeleteOptions options(ItemIs(request.type, seen) && std::move(*has_draft));
   request.store = Store::kFastpath;
   const auto deleted =
       Await(request.stores.item_writes, ErrorOfWrite,

@@ -82,21 +82,26 @@ class RowWrite {
   uint64_t version_ = 0;
 };
 
-// Locks the row, and returns the columns that `draft` has to set in it. Fails unless the row then
-// has the named draft. The draft's own values count for that, since a column may round them.
-Expected<Assignments> LockForDraft(Request& request, RowWrite& write, const Draft& draft,
-                                   uint64_t seen, const std::string& draft_tag) {
+// Locks the row, and fails unless it has the named draft together with `draft`. The draft's own
+// values count for that, since a column may round them.
+Done LockIfDraftIs(Request& request, RowWrite& write, const Draft& draft, uint64_t seen,
+                   const std::string& draft_tag, std::vector<Statement> first = {}) {
   const Mapping& mapping = request.type.mapping;
-  const Done locked = write.Change({AsWriteBehind(true), request.Sql()->Lock(seen)}, seen);
-  if (!locked.ok()) return locked.error();
+  first.push_back(request.Sql()->Lock(seen));
+  const Done locked = write.Change(std::move(first), seen);
+  if (!locked.ok()) return locked;
   const bool belongs = draft.BelongsTo(write.drafts());
   const std::string tag =
       DraftTagAfter(mapping, write.DraftTag(), belongs ? ValuesOf(mapping, draft) : client::Item());
-  if (draft_tag != kNewestDraft && draft_tag != tag) {
-    write.RollBack();
-    return OtherDraft(request, ReadLatest(request));
-  }
-  if (!belongs || draft.id.saved == write.drafts().saved) return Assignments();
+  if (draft_tag == kNewestDraft || draft_tag == tag) return locked;
+  write.RollBack();
+  return OtherDraft(request, ReadLatest(request));
+}
+
+// Returns the columns that `draft` has to set in the locked row.
+Expected<Assignments> ColumnsToSet(Request& request, const RowWrite& write, const Draft& draft) {
+  if (!draft.BelongsTo(write.drafts()) || draft.id.saved == write.drafts().saved)
+    return Assignments();
   return ColumnsOf(*request.type.table, draft);
 }
 
@@ -131,7 +136,10 @@ Expected<Saved> PublishRow(Request& request, Assignments values, uint64_t seen,
   if (!draft.ok()) return draft.error();
   RowWrite write(request, *sql, "publish");
   if (request.type.has_drafts()) {
-    Expected<Assignments> drafts = LockForDraft(request, write, *draft, seen, *options.draft_tag);
+    const Done locked =
+        LockIfDraftIs(request, write, *draft, seen, *options.draft_tag, {AsWriteBehind(true)});
+    if (!locked.ok()) return locked.error();
+    Expected<Assignments> drafts = ColumnsToSet(request, write, *draft);
     if (!drafts.ok()) return drafts.error();
     values.merge(*drafts);
   }
@@ -155,10 +163,17 @@ Expected<Saved> PublishRow(Request& request, Assignments values, uint64_t seen,
   return saved;
 }
 
-Expected<Saved> DeleteRow(Request& request, uint64_t seen) {
+Expected<Saved> DeleteRow(Request& request, uint64_t seen, const NamedDraft& tag) {
   const Expected<RowSql> sql = request.Sql();
   if (!sql.ok()) return sql.error();
+  request.store = Store::kFastpath;
+  const Expected<Draft> draft = NamesDraft(tag) ? ReadDraft(request) : Draft();
+  if (!draft.ok()) return draft.error();
   RowWrite write(request, *sql, "delete");
+  if (NamesDraft(tag)) {
+    if (Done locked = LockIfDraftIs(request, write, *draft, seen, *tag); !locked.ok())
+      return locked.error();
+  }
   const Done changed = write.Change({sql->Delete(seen)}, seen);
   return changed.ok() ? write.Commit(/*deleted=*/true) : changed.error();
 }

@@ -12,17 +12,12 @@ const HELP = new Map([["pair", ["pair", "Pair"]], ["budget", ["settings", "Budge
   ["consumer", ["settings", "Stream"]]]);
 
 const RECENT_ERROR_MS = 60000; // A daemon repeats an error more often while its cause lasts.
-const SEE_LOG = /look at the log$/;
 
-// A daemon reports its last errors for ever. This drops the old ones, and puts the stream's error where the daemon points to its log.
+// A daemon reports its last errors for ever. This drops the old ones.
 /** @param {Attention} attention @returns {Attention} */
 function withRecentErrors({ findings, pairs: all, sql }) {
   const pairs = all.map((pair) => ({ ...pair, errors: pair.errors.filter(({ at }) => nowMs() - 1000 * at < RECENT_ERROR_MS) }));
-  const explained = (finding) => {
-    const error = pairs.find(({ name }) => finding.subject === `pair ${name}`)?.errors.find(({ mapping }) => !mapping);
-    return error ? { ...finding, text: finding.text.replace(SEE_LOG, () => error.text) } : finding;
-  };
-  return { findings: findings.map(explained), pairs, sql };
+  return { findings, pairs, sql };
 }
 
 /** @param {Error} error @returns {Attention} */

@@ -170,14 +170,6 @@ const steps = {
     await holds(page, KEPT, "Clicked.");
     await idle(page);
   },
-  async "or if the snapshot got a later text"(page) {
-    await page.route("**/snapshots", (route) => route.request().method() === "POST" ? route.fulfill({ json: { text: "Later." } })
-      : route.continue());
-    await click(page, "Take snapshot");
-    await sees(page, "#notice", "the snapshot has the newer text");
-    await holds(page, KEPT, "Slow.");
-    await page.unrouteAll({ behavior: "wait" });
-  },
   async "the address chooses the proposal, and a title needs more than blanks"(page) {
     const address = page.url();
     await page.goto(`${process.env.EXAMPLE_URL}#fridays`);

@@ -29,7 +29,10 @@ void UseEveryCall(Process& writer, Process& reader, int id) {
   EXPECT_THAT(reader.Read(key, "body", {saved.token}), HasSubstr("text"));
   EXPECT_EQ(Must(reader->Query("moving", id, {}, {saved.token})).page->entities.size(), 1);
   EXPECT_THAT(reader->Save(key, Title("late"), first), Fails(ErrorClass::kConflict, ""));
-  EXPECT_EQ(Must(reader->Snapshot(key)).entity.Text("title"), "done");
+  EXPECT_THAT(reader->Snapshot(key, "", IfDraft(old)), Fails(ErrorClass::kConflict, "another draft"));
+  EXPECT_THAT(reader->Delete(key, kAnyVersion, IfDraft(old)),
+              Fails(ErrorClass::kConflict, "another draft"));
+  EXPECT_EQ(Must(reader->Snapshot(key, "", IfDraft(text))).entity.Text("title"), "done");
   EXPECT_EQ(Must(reader->Snapshots(key)).size(), 1);
 }
 
@@ -56,6 +59,16 @@ TEST(RepositoryModes, AnApplicationMovesWhileItRuns) {
   Ask("command mode moving fastpath-only --confirm moving");
   Process alone("moving", {.postgres_url = "not an address"});
   UseEveryCall(alone, reader, 4);
+
+  const Key key("moving", 4);
+  WriteToken token = Must(alone->Save(key, Title("only"), kAnyVersion)).token;
+  EXPECT_EQ(Must(WriteToken::Parse(token.ToString())), token);
+  EXPECT_THAT(alone.Read(key, "title", {token}), HasSubstr("only"));
+  ++token.copy;
+  EXPECT_THAT(alone->Get(key, {token}), Fails(ErrorClass::kInvalid, "another region"));
+  EXPECT_THAT(alone->Query("moving", 4, {}, {token}), Fails(ErrorClass::kInvalid, "another region"));
+  const std::string tag = Must(alone->Get(key)).entity->draft_tag;
+  Must(alone->Delete(key, kAnyVersion, IfDraft(tag)));
 }
 
 TEST(RepositoryModes, TheCacheServesNoExpiredEntity) {

@@ -122,7 +122,9 @@ class Servers:
                     mapping.replace("proposals", "edited").replace('"draft" }', '"draft", draft_id = "draft_id" }'))
         self.daemon = world.daemon("repository", mappings)
         config = self.daemon.config.read_text(encoding="utf-8")
-        self.daemon.config.write_text(config.replace('listen = ""', f'listen = "127.0.0.1:{pair.free_ports(1)}"'), encoding="utf-8")
+        # By default the verifier rests fifty times as long as it works, which adds up to minutes on a busy machine.
+        listen = f'listen = "127.0.0.1:{pair.free_ports(1)}"\n[verify]\nrows_per_second = 1000'
+        self.daemon.config.write_text(config.replace('listen = ""', listen), encoding="utf-8")
         self.daemon.start()
         pair.eventually("all mappings are copied",
                         lambda: self.daemon.count(" verified mapping=") >= mappings.count("[[mapping]]"))
