@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <chrono>
 #include <cstdio>
 #include <memory>
@@ -13,10 +14,15 @@
 #include "client/hybrid/commands/commands.h"
 #include "client/hybrid/commands/erased_keys.h"
 #include "client/hybrid/postgres/print.h"
+#include "client/hybrid/sql/copies.h"
 #include "client/hybrid/state/records.h"
+#include "client/hybrid/workers/worker.h"
 
 namespace fastpath::hybrid {
 namespace {
+
+constexpr char kNoRight[] = "42501";
+constexpr std::chrono::seconds kAwaitsSqlCopies{5};
 
 struct EraseCommand {
   std::string config;
@@ -47,12 +53,38 @@ absl::Status RemoveCopiesOfKeys(const EraseCommand& command, const PairConfig& c
   return absl::OkStatus();
 }
 
+// A copy that no daemon renews keeps the rows of deleted items, whatever their table.
+absl::Status CheckSqlCopiesFollow(const PairConfig& config) {
+  absl::StatusOr<Postgres> postgres =
+      config.sql.present
+          ? ConnectForSql(config.sql)
+          : Postgres::Connect({.url = config.postgres.url,
+                               .password_file = config.postgres.password_file});
+  if (!postgres.ok()) return postgres.status();
+  for (SqlRenewal renewal;; SleepFor(kSlice)) {
+    const absl::StatusOr<SqlCopies> copies = renewal.Read(*postgres);
+    // Copies that the role may not see are another pair's.
+    if (SqlState(copies.status()) == kNoRight && !config.sql.present) return absl::OkStatus();
+    if (!copies.ok()) return copies.status();
+    const auto late = std::ranges::find_if(copies->all, [&](const SqlCopy& copy) {
+      return copy.has_rows && !(copy.live() && renewal.renewed());
+    });
+    if (late == copies->all.end()) return absl::OkStatus();
+    if (renewal.waited() < kAwaitsSqlCopies) continue;
+    return absl::FailedPreconditionError(absl::StrCat(
+        "the SQL copy of ", late->name(), " is not current, so it may keep deleted items, and ",
+        "nothing was erased. Let a daemon renew it, or run `fastpath-pair drop --sql ",
+        late->name(), "`"));
+  }
+}
+
 absl::Status EraseInBothStores(const EraseCommand& command, const PairConfig& config,
                                client::Client& client, const std::vector<ErasedKey>& keys) {
   client::erase::Erasure erasure(client::erase::PortsOf(client),
                                  {std::chrono::seconds(command.wait_s),
                                   [](const auto& text) { PrintTextLine(stderr, text); }});
   if (const auto able = erasure.Check(); !able.ok()) return ToStatus(able.failure(), "erase");
+  if (absl::Status current = CheckSqlCopiesFollow(config); !current.ok()) return current;
   if (absl::Status removed = RemoveCopiesOfKeys(command, config, client, keys); !removed.ok())
     return removed;
   auto remains = client::erase::FindRemains(client, absl::Now());

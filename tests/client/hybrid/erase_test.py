@@ -54,6 +54,21 @@ class Erase(seeded.Case):
         self.assertEqual((self.kept(), self.snapshots()), (["BOB-HELD", "BOB-ENDED"], ["BOB-FIRST"]))
         self.assertEqual((self.holders("ANN-"), self.holders("BOB-FIRST")), (0, 3))
 
+    def test_a_sql_copy_that_has_left_the_file_is_named(self):
+        self.make("copied", "")
+        self.edit_config("[[mapping]]", '[sql]\ntables = ["copied"]\n[[mapping]]')
+        self.start()
+        pair.eventually("the copy is live", lambda: self.daemon.said("sql_copy_live"))
+        self.edit_config('[sql]\ntables = ["copied"]\n', "")
+        self.daemon.end()
+        self.start()
+        self.sql("DELETE FROM @ WHERE id = 1")
+        self.wait()
+        refused = self.daemon.run("erase", "copied=1")
+        self.assertEqual((refused.returncode, "drop --sql copied" in refused.stderr), (1, True), refused.stderr)
+        self.daemon.do("drop", "--sql", "copied")
+        self.daemon.do("erase", "copied=1")
+
     def test_a_wrong_key_or_one_with_an_item_removes_nothing(self):
         self.begin("refused", seeded.BEHIND)
         self.daemon.end()
