@@ -10,7 +10,6 @@ import unittest
 
 import boto3
 import botocore.config
-import botocore.exceptions
 
 import both_stores
 import pair
@@ -28,9 +27,12 @@ class Writer(threading.Thread):
     def __init__(self, first, region, postgres=None):
         super().__init__(daemon=True)
         self.ids, self.written, self.errors, self.ended = itertools.count(first), [], [], threading.Event()
-        self.cards = boto3.resource("dynamodb", endpoint_url=region.url(), region_name="us-east-1", aws_access_key_id="any",
-                                    aws_secret_access_key="any",
-                                    config=botocore.config.Config(retries={"total_max_attempts": 1})).Table("cards")
+        key_file = region.data / "writer.key"
+        region.fastpath("key", "create", "writer", "--read", "*", "--write", "*", "--out", key_file)
+        key, secret = key_file.read_text(encoding="utf-8").split()
+        self.cards = boto3.resource("dynamodb", endpoint_url=region.url(), region_name=region.name, aws_access_key_id=key,
+                                    aws_secret_access_key=secret,
+                                    config=botocore.config.Config(retries={"total_max_attempts": 1}, proxies={})).Table("cards")
         self.psql = postgres and both_stores.Psql(postgres)
         self.start()
 
@@ -56,7 +58,7 @@ class Writer(threading.Thread):
 
     def await_writes(self):
         before = len(self.written)
-        pair.eventually(lambda: f"cards are written: {self.errors}", lambda: len(self.written) > before + 3)
+        pair.eventually(lambda: f"cards are written: {set(self.errors)}", lambda: len(self.written) > before + 3)
 
     def end(self):
         self.ended.set()
@@ -137,7 +139,6 @@ class Journey(unittest.TestCase):
             pair.eventually("it serves", lambda region=region: region.ask("/healthz/region")[0] == 200)
             pair.eventually(lambda region=region: region.run("cluster", "status", "--strict").stdout,
                             lambda region=region: region.run("cluster", "status", "--strict").returncode == 0)
-            self.assertIn("has left its pair", region.run("table", "update", "cards", "--project").stderr)
 
     def check_postgresql_is_left(self):
         self.assertEqual(self.postgres.run("SELECT to_regclass('cards'), count(*) FROM pg_trigger WHERE NOT tgisinternal"), "|0")

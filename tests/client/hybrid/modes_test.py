@@ -154,6 +154,9 @@ class ModesTest(unittest.TestCase):
         self.daemon.do("drop", "--forget")
         self.assertEqual(self.shown()["mode"], "fastpath-only")
         self.refuses("whole", "load")
+        for options in (["--project"], ["--write-behind", "n"]):
+            with self.assertRaisesRegex(AssertionError, "has left its pair"):
+                self.world.fastpath.do("table", "update", "whole", *options)
 
     def test_only_one_pair_leads_a_table_and_its_readers_keep_it_fed(self):
         self.begin("cards")
