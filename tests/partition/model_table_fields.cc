@@ -138,7 +138,7 @@ TEST(TableFields, ARestoreSetsEachFieldAtItsMoment) {
   const api::Table created = RestoredAtCreation(saved);
   EXPECT_EQ(SetFieldsOf(created),
             "name partition_key sort_key ttl_attribute tags throughput indexes stream restoring "
-            "tuning needs_project_right enforce fresh_pair ttl_grace_s");
+            "tuning needs_project_right enforce fresh_pair ttl_grace_s left_pair");
   ASSERT_EQ(created.indexes_size(), 1);
   EXPECT_EQ(SetFieldsOf(created.indexes(0)),
             "name local partition_key sort_key projection included throughput tuning async "
@@ -154,7 +154,7 @@ TEST(TableFields, ARestoreSetsEachFieldAtItsMoment) {
   EXPECT_EQ(
       SetFieldsOf(PlainCopyOf(saved)),
       "name partition_key sort_key throughput indexes tuning needs_project_right enforce counters "
-      "fresh_pair");
+      "fresh_pair left_pair");
 }
 
 TEST(TableFields, ABackupNamesItsRegionsAndHasOnlyTheJournalOfItsArchive) {

@@ -831,12 +831,18 @@ void RowIdStory(Log& log) {
   log.Append(save);
   const Stamp saved = log.stamp;
   log.Append(DeleteOf(S("a")));
-  log.Append(DraftRow{.position = 2, .row = "x", .left_out = true}.Write());
+  log.Append(DraftRow{.position = 2, .row = "x", .left_out = true, .copy = true}.Write());
   log.Append(ReceiptOf(K(S("a")), saved));
   log.Append(DraftRow{.position = 3, .row = "y", .left_out = true}.Write());
   log.Append(DraftRow{.position = 3, .row = "y", .columns = columns, .reread = true}.Write());
   log.Append(DraftRow{.position = 4, .copy = true}.Write());
   log.Append(ReceiptOf(K(S("a")), log.stamp));
+  api::Table left = WatchedTable(2);
+  left.clear_fence_space();
+  left.clear_write_behind();
+  left.set_left_pair(true);
+  log.SetTable(left);
+  log.Append(save);
 }
 
 void VectorStory(Log& log) {
