@@ -15,6 +15,7 @@
 #include "client/hybrid/postgres/times.h"
 #include "client/hybrid/projector/targets.h"
 #include "client/hybrid/rows/receipts.h"
+#include "client/hybrid/rows/row_ids.h"
 #include "client/hybrid/setup/admission.h"
 #include "client/hybrid/state/records.h"
 #include "client/hybrid/workers/worker.h"
@@ -94,21 +95,49 @@ absl::Status WriteOwedNow(client::Client& client, const PairConfig& config,
   return failure;
 }
 
-// Otherwise the items would keep these drafts, and owe them again at their rows' next changes.
+// The item takes its columns at once, since a save of another draft may come before the daemon has
+// seen the row. The row then gets the higher version, or the item would owe them again.
+// Returns false if the item has a newer save.
+absl::StatusOr<bool> ResetItem(client::Client& client, Postgres& postgres, const EntityTable& table,
+                               client::OwedRow& row) {
+  const auto update = UpdateToColumns(postgres, table, row);
+  if (!update.ok()) return update.status();
+  if (!*update) return true;
+  client::UpdateOptions same(client::Attr(model::kSavedAttribute) == row.saved);
+  const auto reset = client.Update(row.key, **update, same.Return(api::ALL_NEW)).Wait();
+  if (!reset.ok() && reset.code() != api::CONDITION_FAILED && reset.code() != api::READ_ONLY &&
+      reset.code() != api::BACKLOG_FULL) {
+    return ToStatus(reset.failure(), "reset an item");
+  }
+  const auto owed = client.GetOwed(row.key).Wait();
+  if (!owed.ok()) return ToStatus(owed.failure(), "read an owed row");
+  const uint64_t saved = reset.ok() && reset->item ? RowIdIn(*reset->item).saved : row.saved;
+  if (!*owed || (*owed)->saved != saved) return false;
+  row.saved = saved;
+  row.version = (*owed)->version;
+  const absl::Status overtaken = OvertakeDraft(postgres, table, row);
+  if (!overtaken.ok()) return overtaken;
+  return true;
+}
+
+// Leaves only the rows that may get their receipts.
 absl::Status ResetItems(client::Client& client, const PairConfig& config,
-                        const client::OwedPage& page) {
+                        std::vector<client::OwedRow>& rows) {
+  const std::string into = rows.front().key.table;
   for (const Mapping& mapping : config.mappings) {
-    if (!mapping.has_drafts() || mapping.into != page.rows.front().key.table) continue;
+    if (!mapping.has_drafts() || mapping.into != into) continue;
     absl::StatusOr<Postgres> postgres = Postgres::Connect(
         {.url = config.postgres.url, .password_file = config.postgres.password_file});
     if (!postgres.ok()) return postgres.status();
     const absl::StatusOr<EntityTable> table = EntityTable::Read(*postgres, client, mapping);
-    absl::Status status = table.status();
-    for (const client::OwedRow& row : page.rows) {
-      if (status.ok() && !row.row.empty() && table->KeyTexts(row.key).ok())
-        status = OvertakeDraft(*postgres, *table, row);
+    if (!table.ok()) return table.status();
+    for (client::OwedRow& row : std::exchange(rows, {})) {
+      absl::StatusOr<bool> goes = true;
+      if (!row.row.empty() && table->KeyTexts(row.key).ok())
+        goes = ResetItem(client, *postgres, *table, row);
+      if (!goes.ok()) return goes.status();
+      if (*goes) rows.push_back(std::move(row));
     }
-    if (!status.ok()) return status;
   }
   return absl::OkStatus();
 }
@@ -119,12 +148,13 @@ absl::Status DiscardPrinted(client::Client& client, const PairConfig& config,
   if (std::fflush(stdout) != 0 || std::ferror(stdout) != 0) {
     return absl::FailedPreconditionError("cannot print the rows, so they are not discarded");
   }
+  std::vector<client::OwedRow> rows = page.rows;
+  if (absl::Status reset = ResetItems(client, config, rows); !reset.ok()) return reset;
   std::vector<client::Receipt> receipts;
-  for (const client::OwedRow& row : page.rows) receipts.push_back({row.key, row.version, ""});
+  for (const client::OwedRow& row : rows) receipts.push_back({row.key, row.version, ""});
   const client::Result<client::Nothing> settled =
       SendReceipts(client, std::move(receipts), config.fastpath.deadline);
-  if (!settled.ok()) return ToStatus(settled.failure(), "discard rows");
-  return ResetItems(client, config, page);
+  return settled.ok() ? absl::OkStatus() : ToStatus(settled.failure(), "discard rows");
 }
 
 absl::StatusOr<Backlog> ServeOwed(const OwedCommand& command, client::Client& client,

@@ -18,6 +18,7 @@
 #include "client/hybrid/state/records.h"
 #include "client/hybrid/verify/verify.h"
 #include "client/hybrid/workers/worker.h"
+#include "client/hybrid/write_behind/row_statements.h"
 #include "client/json.h"
 #include "partition/model/hex.h"
 
@@ -184,14 +185,9 @@ absl::Status CheckNoRowLeft(Postgres& postgres, client::Client& client, const Er
   if (!rows.ok() || rows->null(0, 0)) return rows.status();
   const absl::StatusOr<EntityTable> table = EntityTable::Read(postgres, client, left);
   if (!table.ok()) return table.status();
-  const absl::StatusOr<std::vector<std::string>> texts = table->KeyTexts(key.key);
-  if (!texts.ok()) return absl::OkStatus();  // No row can have this key.
-  std::string from = "FROM " + name;
-  for (size_t i = 0; i < texts->size(); ++i) {
-    absl::StrAppend(&from, i == 0 ? " WHERE " : " AND ",
-                    Postgres::QuoteName(table->relation().columns[table->key_columns()[i]].name),
-                    " = ", postgres.Quote((*texts)[i]));
-  }
+  const absl::StatusOr<std::string> where = WhereKeyIs(postgres, *table, key.key);
+  if (!where.ok()) return absl::OkStatus();  // No row can have this key.
+  const std::string from = absl::StrCat("FROM ", name, *where);
   rows = postgres.Query("SELECT " + from, "read " + name);
   if (!rows.ok() || rows->size() == 0) return rows.status();
   return absl::FailedPreconditionError(absl::StrCat(

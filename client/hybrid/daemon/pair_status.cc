@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/time/time.h"
+#include "client/hybrid/modes/move.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/postgres/times.h"
 #include "client/hybrid/projector/health.h"
@@ -104,6 +105,23 @@ absl::Status AddFileWarnings(Records& records, const PairConfig& config, const s
   const auto clashes = shared->Warnings(records.client(), config.mappings);
   if (clashes.ok()) warnings.insert(warnings.end(), clashes->begin(), clashes->end());
   return clashes.status();
+}
+
+absl::StatusOr<Names> UnfinishedMoves(client::Client& client, const PairConfig& config,
+                                      const Modes& modes) {
+  Names warnings;
+  for (const Mapping& mapping : config.mappings) {
+    const EntityMode entity = modes.Of(mapping.name);
+    if (entity.next) warnings.push_back(UnfinishedMove(mapping.name, entity));
+    if (!modes.HasLeft(mapping.name)) continue;
+    const client::Result<api::Table> table = client.DescribeTable(mapping.into).Wait();
+    if (table.code() == api::TABLE_NOT_FOUND) continue;
+    if (!table.ok()) return ToStatus(table.failure(), "look at the table " + mapping.into);
+    if (table->left_pair()) continue;
+    warnings.push_back(absl::StrCat("the table ", mapping.into, " has not left the pair yet: run ",
+                                    "`fastpath-pair mode ", mapping.name, " fastpath-only`"));
+  }
+  return warnings;
 }
 
 // PostgreSQL has no useful estimate for a table that was never analysed.
@@ -233,7 +251,7 @@ void AddOwing(model::JsonWriter& json, const OwingTable& owing) {
 
 bool PairStatus::healthy() const {
   if (sql && (only_sql || !sql->healthy())) return sql->healthy();
-  if (finished) return true;
+  if (finished) return bulletin.warnings.empty();
   const auto refuses = [](const OwingTable& each) {
     return each.backlog && each.backlog->aside > 0;
   };
@@ -257,13 +275,17 @@ absl::StatusOr<PairStatus> ReadPairStatus(client::Client& client, const PairConf
   if (!modes.ok()) return modes.status();
   status.finished = std::ranges::all_of(
       config.mappings, [&](const Mapping& mapping) { return modes->HasLeft(mapping.name); });
+  const absl::StatusOr<Names> unfinished = UnfinishedMoves(client, config, *modes);
+  if (!unfinished.ok()) return unfinished.status();
   if (status.finished) {
     status.bulletin.health = kFinished;
+    status.bulletin.warnings = *unfinished;
     for (const Mapping& mapping : config.mappings)
       status.mappings.push_back({mapping.name, "led_by_fastpath"});
     return status;
   }
   if (absl::Status read = AwaitDaemon(client, records, status); !read.ok()) return read;
+  for (const std::string& move : *unfinished) status.bulletin.warnings.push_back(move);
   if (absl::Status read = AddSavedWarnings(records, status.bulletin.warnings); !read.ok())
     return read;
   if (absl::Status read = AddFileWarnings(records, config, file, status.bulletin.warnings);

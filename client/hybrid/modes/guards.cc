@@ -236,9 +236,11 @@ absl::Status AlterTriggers(Postgres& postgres, const std::string& table, const s
           WithPartitions(postgres, table), ")"),
       absl::StrCat("find the writers of ", table));
   if (!holders.ok()) return holders.status();
-  return absl::DeadlineExceededError(
-      absl::StrCat("after ", limit.count(), " s: transactions that write ", table,
-                   " are still open: ", std::string(holders->text(0, 0))));
+  const std::string after = absl::StrCat("after ", limit.count(), " s: transactions that ");
+  if (holders->null(0, 0))
+    return absl::DeadlineExceededError(absl::StrCat(after, "use ", table, " are still open"));
+  return absl::DeadlineExceededError(absl::StrCat(
+      after, "write ", table, " are still open: ", std::string(holders->text(0, 0))));
 }
 
 }  // namespace fastpath::hybrid

@@ -21,11 +21,19 @@ constexpr size_t kTableNameLimitBytes = 63;
 constexpr char kHasGuardQuery[] = R"(SELECT FROM pg_catalog.pg_trigger
 WHERE tgrelid = pg_catalog.to_regclass($0) AND pg_catalog.starts_with(tgname, $1))";
 
+// A table that was restored from an earlier backup is not `unfed` yet.
 absl::Status MarkTable(client::Client& client, const Mapping& mapping) {
+  const client::Result<api::Table> table = client.DescribeTable(mapping.into).Wait();
+  if (!table.ok()) return ToStatus(table.failure(), "look at the table " + mapping.into);
+  const auto may = [](const api::Table&) { return absl::OkStatus(); };
   api::UpdateTableRequest change;
   change.set_name(mapping.into);
+  if (!table->left_pair() && !table->write_behind().unfed()) {
+    change.mutable_write_behind()->set_unfed(true);
+    if (absl::Status unfed = ChangeTable(client, change, may); !unfed.ok()) return unfed;
+  }
   change.set_left_pair(true);
-  return ChangeTable(client, std::move(change), [](const api::Table&) { return absl::OkStatus(); });
+  return ChangeTable(client, std::move(change), may);
 }
 
 absl::Status RenameTable(Postgres& postgres, const ModeSessionOptions& options,

@@ -50,7 +50,13 @@ class Move {
   absl::Status ReadTable() {
     absl::StatusOr<EntityTable> table =
         EntityTable::Read(session_.postgres(), session_.client(), mapping_);
-    if (!table.ok()) return table.status();
+    if (!table.ok()) {
+      if (!absl::IsFailedPrecondition(CheckLeftTableIsFree(session_.postgres(), mapping_)))
+        return table.status();
+      return {table.status().code(),
+              absl::StrCat(table.status().message(), "\nif an earlier move has renamed the table to ",
+                           LeftTableOf(mapping_), ", rename it back first")};
+    }
     table_.emplace(*std::move(table));
     return guards_.Prepare(rows());
   }

@@ -128,4 +128,17 @@ absl::StatusOr<std::vector<bool>> FindRows(Postgres& postgres, const EntityTable
   return there;
 }
 
+absl::StatusOr<std::string> WhereKeyIs(const Postgres& postgres, const EntityTable& table,
+                                       const client::Key& key) {
+  const absl::StatusOr<std::vector<std::string>> texts = table.KeyTexts(key);
+  if (!texts.ok()) return texts.status();
+  std::string sql;
+  for (size_t i = 0; i < texts->size(); ++i) {
+    absl::StrAppend(&sql, i == 0 ? " WHERE " : " AND ",
+                    Postgres::QuoteName(table.relation().columns[table.key_columns()[i]].name),
+                    " = ", postgres.Quote((*texts)[i]));
+  }
+  return sql;
+}
+
 }  // namespace fastpath::hybrid

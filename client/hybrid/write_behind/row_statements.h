@@ -52,4 +52,8 @@ std::optional<Row> KeyRowOf(const EntityTable& table, const client::Key& key);
 absl::StatusOr<std::vector<bool>> FindRows(Postgres& postgres, const EntityTable& table,
                                            const RowStatements::List& keys);
 
+// " WHERE ..." for the row of one item. InvalidArgument: no row can have this key.
+absl::StatusOr<std::string> WhereKeyIs(const Postgres& postgres, const EntityTable& table,
+                                       const client::Key& key);
+
 }  // namespace fastpath::hybrid

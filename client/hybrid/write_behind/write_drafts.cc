@@ -20,12 +20,15 @@ absl::StatusOr<Row> DraftColumnsOf(const EntityTable& table, const client::OwedR
   return row;
 }
 
-// After Fastpath was set back, the row may have saves that the item lacks.
+// The drafts that a row with this version lacks. Either store may have been set back.
 client::OwedRow SavedAfter(client::OwedRow owed, uint64_t version) {
   for (const auto& [name, saved] : owed.older) {
-    if (saved > version) continue;
-    owed.values.Apply({{name, std::nullopt}});
     std::erase(owed.removed, name);
+    if (saved <= version) {
+      owed.values.Apply({{name, std::nullopt}});
+    } else if (owed.values.Find(name) == nullptr) {
+      owed.removed.push_back(name);
+    }
   }
   return owed;
 }
@@ -146,6 +149,38 @@ class DraftsWrite {
 absl::StatusOr<std::vector<RowOutcome>> WriteDrafts(Postgres& postgres, const EntityTable& table,
                                                     const OwedRows& rows, IfLocked if_locked) {
   return DraftsWrite(postgres, table, rows, if_locked).Run();
+}
+
+absl::StatusOr<std::optional<client::Update>> UpdateToColumns(Postgres& postgres,
+                                                              const EntityTable& table,
+                                                              const client::OwedRow& draft) {
+  const absl::StatusOr<std::string> where = WhereKeyIs(postgres, table, draft.key);
+  if (!where.ok()) return where.status();
+  const auto name = [&](size_t column) {
+    return Postgres::QuoteName(table.relation().columns[column].name);
+  };
+  std::string sql = "SELECT " + name(table.binding().mapping.id_column());
+  for (const EntityTable::Field& field : table.fields()) {
+    if (field.draft) absl::StrAppend(&sql, ", ", name(field.column));
+  }
+  const absl::StatusOr<Rows> rows = postgres.Query(
+      absl::StrCat(sql, " FROM ", QuotedTable(table.relation()), *where), "read a draft's row");
+  if (!rows.ok()) return rows.status();
+  if (rows->size() == 0 || rows->text(0, 0) != draft.row) return std::nullopt;
+  client::Update update;
+  int place = 0;
+  for (const EntityTable::Field& field : table.fields()) {
+    if (!field.draft) continue;
+    const client::Path path{client::Path::Step(field.attribute)};
+    if (rows->null(0, ++place)) {
+      update.Remove(path);
+      continue;
+    }
+    const absl::StatusOr<client::Value> value = field.reader.Read(rows->text(0, place));
+    if (!value.ok()) return value.status();
+    update.Set(path, *value);
+  }
+  return update;
 }
 
 absl::Status OvertakeDraft(Postgres& postgres, const EntityTable& table,

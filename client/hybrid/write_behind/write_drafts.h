@@ -13,6 +13,11 @@ absl::StatusOr<std::vector<RowOutcome>> WriteDrafts(Postgres& postgres, const En
                                                     const OwedRows& rows,
                                                     IfLocked if_locked = IfLocked::kWait);
 
+// The save that gives the draft's item its row's columns. Nothing: its row is gone.
+absl::StatusOr<std::optional<client::Update>> UpdateToColumns(Postgres& postgres,
+                                                              const EntityTable& table,
+                                                              const client::OwedRow& draft);
+
 // Gives the row a higher version than the draft's, so that its item takes the columns again.
 // Requires a draft with an id, and no transaction.
 absl::Status OvertakeDraft(Postgres& postgres, const EntityTable& table,

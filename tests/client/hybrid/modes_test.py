@@ -158,6 +158,19 @@ class ModesTest(unittest.TestCase):
             with self.assertRaisesRegex(AssertionError, "has left its pair"):
                 self.world.fastpath.do("table", "update", "whole", *options)
 
+    def test_a_table_from_before_the_last_move_leaves_its_pair_again(self):
+        self.begin("again")
+        self.mode("fastpath", *AT_ONCE)
+        backup = self.world.fastpath.data / "again"
+        self.world.fastpath.do("backup", "create", backup, "--table", "again")
+        self.mode("fastpath-only", "--confirm", "again")
+        self.world.fastpath.do("table", "delete", "again")
+        self.world.fastpath.do("backup", "restore", backup)
+        self.refuses("run `fastpath-pair mode again fastpath-only`", "status")
+        self.mode("fastpath-only")
+        self.assertIsNone(self.set(1, "n", 1))
+        self.daemon.do("status")
+
     def test_only_one_pair_leads_a_table_and_its_readers_keep_it_fed(self):
         self.begin("cards")
         self.mode("fastpath", *AT_ONCE)

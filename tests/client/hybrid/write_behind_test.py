@@ -211,6 +211,32 @@ class WriteBehind(drafts.Case):
         self.assertEqual(self.row(3), "first|only in PostgreSQL|7")
         self.daemon.do("verify", "--strict")
 
+    def test_a_removal_that_postgresql_has_lost_is_written_with_the_next_save(self):
+        self.begin("revived")
+        self.save(3, draft="removed")
+        self.drain()
+        version = self.sql("SELECT draft_version FROM revived WHERE id = 3")
+        self.save(3, draft=None)
+        self.drain()
+        self.assertEqual(self.daemon.end(), 0)
+        self.sql(f"SET session_replication_role = replica; UPDATE revived SET body = 'removed', draft_version = {version} WHERE id = 3")
+        self.save(3, cursor=7)
+        self.daemon.do("owed", "--write")
+        self.assertEqual(self.row(3), "first||7")
+
+    def test_a_discarded_draft_leaves_its_item_before_the_next_save(self):
+        self.begin("given_up", more_sql="ALTER TABLE given_up ADD CHECK (place > 0)")
+        self.save(3, cursor=-1)
+        self.assertEqual(len(self.owed("--wait")), 1)
+        self.assertEqual(self.daemon.end(), 0)
+        self.daemon.do("owed", "--discard", "given_up")
+        self.save(3, draft="next")
+        self.daemon.start()
+        self.drain()
+        self.projected()
+        self.assertEqual(self.row(3), "first|next|")
+        self.daemon.do("verify", "--strict")
+
     def test_a_running_daemon_and_an_iterator_notice_older_disks(self):
         self.begin("older")
         self.world.fastpath.do("table", "update", "older", "--stream", "keys")

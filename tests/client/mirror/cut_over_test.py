@@ -394,7 +394,7 @@ class LateWrites(Day):
         values = {11: nested(32), 12: nested(33), 13: dict(L=[dict(N="15")] * 120_000), 14: dict(L=[dict(N="1.5")] * 120_000)}
         for number, value in values.items():
             self.new.db.put_item(TableName="refused", Item=key_of(number) | dict(value=value))
-        said = mirror.do("reverse")
+        said = mirror.do("reverse", notes=True)
         for words in ("would refuse 2 of the items", "over 32 levels", "over 400 KiB"):
             self.assertIn(words, said)
 

@@ -257,6 +257,20 @@ TEST_F(RowIds, ASaveAfterASetBackKeepsTheColumnsOfOtherDrafts) {
   EXPECT_EQ(TextIn(group_.Item("a"), "note"), "again");
 }
 
+TEST_F(RowIds, ADraftThatIsAddedUnderAPendingSaveKeepsItsColumn) {
+  table_.mutable_write_behind()->mutable_attributes()->RemoveLast();
+  Revise();
+  Insert("x", "first");
+  Save("pending");
+  table_.mutable_write_behind()->add_attributes("note");
+  Revise();
+  for (const char* text : {"second", "third"}) {
+    Save(text);
+    ASSERT_EQ(Owed().older_size(), 1);
+    EXPECT_EQ(Owed().older(0).saved(), 0u);
+  }
+}
+
 TEST_F(RowIds, ATableThatLeavesItsPairKeepsOnlyItsItems) {
   Insert("x", "first");
   Save("saved");
