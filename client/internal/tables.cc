@@ -122,8 +122,9 @@ class CreateOrDelete : public MultiCall<CreateOrDelete> {
                                         present_ ? "created" : "deleted"));
     if (AwaitsArchive()) {
       late.reply.mutable_message()->append(
-          ". The cluster waits up to two minutes for its archive to get its last writes, and then "
-          "deletes it without them. A node that has just started needs up to a minute. Otherwise "
+          ". The cluster waits until its archive has its last writes, or `fastpath table update "
+          "--recovery off` gives them up. A node that has just started needs up to a minute. "
+          "Otherwise "
           "`fastpath cluster status` tells what is wrong. If log time is behind the clocks, "
           "`fastpath cluster repair-time --forward` helps, but overdue items then expire for good");
       *late.reply.mutable_table() = last_;

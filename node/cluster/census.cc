@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "node/peers/transport.h"
 #include "partition/protocol/map.h"
 #include "partition/protocol/successors.h"

@@ -29,9 +29,8 @@ constexpr Micros kIdlePlan_us = 1'000'000;
 // A plan looks at every group. This pause leaves most of the time to other work.
 constexpr Micros kPlanPerGroup_us = 10;
 constexpr Micros kSettleRetry_us = 200'000;
-// The groups keep a deleted table so long, unless its archiver gives up the journal earlier.
-constexpr Micros kLastWritesWait_us = 120'000'000;
 
+// The groups keep a deleted table until its archiver or an operator gives up the journal.
 bool AwaitsArchiver(const api::Table& table) {
   return table.state() == api::DELETING && table.recovery_days() != 0;
 }
@@ -289,19 +288,15 @@ MetaDriver::Settling::Round MetaDriver::FirstRoundOf(const api::Table& table) {
 void MetaDriver::SettleTables(Replica& meta) {
   const api::Map& map = meta.machine()->map();
   const Micros now = env_.clock->Monotonic();
-  const Micros last_writes_wait =
-      std::max(kLastWritesWait_us, env_.options->archive_start_wait + kLastWritesWait_us / 2);
   std::set<uint32_t> unsettled;
   std::optional<absl::StatusOr<GroupRanges>> groups;  // Most calls find no table to settle.
   for (const api::Table& table : map.tables()) {
-    if (table.state() == api::ACTIVE) continue;
+    if (table.state() == api::ACTIVE || AwaitsArchiver(table)) continue;
     unsettled.insert(table.space());
     Settling& settling = settling_[table.space()];
     if (settling.state != table.state() || settling.revision != table.revision()) {
-      settling = {.state = table.state(),
-                  .revision = table.revision(),
-                  .round = FirstRoundOf(table),
-                  .retry_at = AwaitsArchiver(table) ? now + last_writes_wait : 0};
+      settling = {
+          .state = table.state(), .revision = table.revision(), .round = FirstRoundOf(table)};
     }
     if (!groups) groups = DataGroupsOf(map);
     if (!groups->ok()) continue;
@@ -321,10 +316,6 @@ void MetaDriver::SettleTables(Replica& meta) {
                   .round = settling.round == kClose ? kLearn : kFill};
       DriveSoon();
     } else if (settled && !settling.proposed) {
-      if (AwaitsArchiver(table)) {
-        spdlog::error("table_deleted_unarchived table={} reason=\"{}\"", table.name(),
-                      "its archive did not get its last writes in time");
-      }
       LogTable(meta, settling, table.space());
     }
   }

@@ -383,7 +383,7 @@ void Archivers::Report(uint32_t journal, const Job& job, Clock& clock) {
   } else if (!begun && (age_s > kArchiveBehind_s || (!news.problem.ok() && !settling))) {
     warn("has no restorable time in", "it has no complete backup");
   } else if (!passing) {  // One failed step deserves no warning yet.
-    report_.troubles[journal] = absl::StrCat("cannot write it: ", news.problem.message());
+    report_.troubles[journal] = absl::StrCat("cannot write the archive: ", news.problem.message());
   }
 }
 

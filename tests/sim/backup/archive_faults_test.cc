@@ -157,13 +157,13 @@ TEST_F(ArchiveFaults, ASuccessorFreesThePinsOfAnUnfinishedBackup) {
   EXPECT_EQ(backup::NamesIn(path() / backup::kBasesFolder)->size(), 1u);
 }
 
-TEST_F(ArchiveFaults, ADeletionOutlastsAShortOutageOfTheStore) {
+TEST_F(ArchiveFaults, ADeletionOutlastsAnOutageOfTheStore) {
   Start();
   Churn();
   const ItemsByKey last = site.ItemsOf(kTable);
   FailFrom(0);
   DeleteTheTable();
-  StepFor(60 * kSecond);
+  StepFor(200 * kSecond);
   Heal();
   ASSERT_EQ(Sweep(), absl::OkStatus());
   EXPECT_EQ(Read().ended_s, 0u);
@@ -172,10 +172,11 @@ TEST_F(ArchiveFaults, ADeletionOutlastsAShortOutageOfTheStore) {
   EXPECT_EQ(ItemsAt(Latest()).value(), last);
 }
 
-TEST_F(ArchiveFaults, ADeletionEndsWithoutItsArchiverAndTheArchiveSaysSo) {
+TEST_F(ArchiveFaults, AnOperatorEndsADeletionsWaitAndTheArchiveSaysSo) {
   Start();
   Churn();
   DeleteTheTable();
+  GiveUpLastWrites();
   AwaitDeletion();
   EXPECT_TRUE(absl::IsNotFound(StepToTheEnd()));
   ASSERT_EQ(Sweep(), absl::OkStatus());
@@ -183,13 +184,14 @@ TEST_F(ArchiveFaults, ADeletionEndsWithoutItsArchiverAndTheArchiveSaysSo) {
   EXPECT_FALSE(Read().has_last_writes);
 }
 
-// The archiver's last write takes longer than the deletion waits.
+// The archiver's last write takes longer than the operator waits.
 TEST_F(ArchiveFaults, ALateArchiverSparesTheJournalOfANewTableWithTheName) {
   Start();
   DeleteTheTable();
   bool paused = false;
   store->fate = [&](const std::string& verb, const backup::FilePath& name) {
     if (verb == "write" && name == path().name() && !std::exchange(paused, true)) {
+      GiveUpLastWrites();
       AwaitDeletion();
       api::Request create;
       *create.mutable_create_table()->mutable_table() = backup::PlainCopy(table);

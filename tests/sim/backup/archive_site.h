@@ -200,6 +200,13 @@ class ArchiveSite : public ::testing::Test {
     Must(Dropping(kTable), Target::Group(0));
     deleting = true;
   }
+  void GiveUpLastWrites() {
+    api::Request request;
+    request.set_table_space(table.space());
+    request.mutable_update_table()->set_name(kTable);
+    request.mutable_update_table()->set_recovery_days(0);
+    Must(request, Target::Group(0));
+  }
   void AwaitDeletion() {
     const auto gone = [&] { return absl::IsNotFound(site.Describe(kTable, 0).status()); };
     for (int tenths = 0; tenths < 1300 && !gone(); ++tenths) site.simulation.RunFor(kSecond / 10);

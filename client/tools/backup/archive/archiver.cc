@@ -174,7 +174,7 @@ class Archiver::Impl {
     return status;
   }
 
-  // The cluster keeps a deleted table until its journal is given up, or for two minutes.
+  // The cluster keeps a deleted table until its journal is given up.
   // `step` is the outcome of this step so far.
   absl::Status ArchiveLastWrites(const absl::Status& step) {
     if (!follower_->following() || bases_.lacking()) {
