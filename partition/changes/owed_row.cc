@@ -44,7 +44,8 @@ void KeepOlder(const api::Owed& older, api::Owed& newer) {
     const auto known = std::ranges::find(older.older(), draft.name(), &api::Owed::Older::name);
     if (known != older.older().end()) {
       draft.set_saved(known->saved());
-    } else if (HasPendingChange(older) && model::FindEncoded(newer.values(), draft.name()).empty() &&
+    } else if (HasPendingChange(older) &&
+               model::FindEncoded(newer.values(), draft.name()).empty() &&
                std::ranges::count(newer.removed(), draft.name()) == 0) {
       draft.set_saved(0);  // It has become a draft since, and no save has removed it.
     }

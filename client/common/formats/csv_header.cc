@@ -103,6 +103,15 @@ const TopRow* ChooseHeader(const std::vector<TopRow>& rows, const std::string& k
   return header;
 }
 
+// A row above the header that is as wide may be an item, as after `sort`.
+bool MayBeBelowItems(const std::vector<TopRow>& rows, const TopRow& header,
+                     const std::string& key) {
+  return std::any_of(rows.data(), &header, [&](const TopRow& row) {
+    return row.width >= header.width && !SpellsOut(row, header, key) &&
+           (header.width == 1 || row.style.separator == header.style.separator);
+  });
+}
+
 absl::Status NoHeader(const std::vector<TopRow>& rows, const api::Table& table) {
   const auto widest = std::max_element(
       rows.begin(), rows.end(), [](const TopRow& a, const TopRow& b) { return a.width < b.width; });
@@ -138,6 +147,11 @@ absl::StatusOr<CsvHeader> TakeHeader(Input& input, const api::Table& table) {
     return CsvHeader();
   }
   input.Take(row->begin);
+  if (MayBeBelowItems(rows, *row, table.partition_key().name())) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        "line ", input.line(), " is the header, but the lines above it look like items. Move the ",
+        "header to the top. If they are titles, pipe the file through: tail -n +", input.line()));
+  }
   CsvHeader header{row->names, row->types, row->style, input.line(), row != rows.data()};
   input.Take(row->end - row->begin);
   return header;

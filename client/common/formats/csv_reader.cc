@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/common/formats/csv_structure.h"
@@ -150,7 +151,12 @@ absl::Status CsvReader::CheckNoOtherHeader(const std::vector<std::string>& cells
     return std::ranges::any_of(headings_,
                                [&](const std::string& name) { return IsHeadingOf(cell, name); });
   };
+  const auto same_but_case = [](const std::string& a, const std::string& b) {
+    return absl::EqualsIgnoreCase(a, b);
+  };
   if (!IsHeadingOf(cells[place], headings_[place]) &&
+      !(cells.size() > 1 && std::ranges::equal(cells, headings_, same_but_case)) &&
+      !(cells.size() == 2 && cells[0] == "sep=" && cells[1].empty()) &&
       !(std::ranges::all_of(cells, is_heading) && std::ranges::any_of(cells, [&](const auto& cell) {
           return IsHeadingOf(cell, headings_[place]);
         }))) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <set>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -110,10 +111,18 @@ std::optional<std::string> PathToItems(std::string_view value, const api::Table&
     const auto below = PathToItems(elements[0], table, depth + 1);
     return below ? std::optional("[]" + *below) : std::nullopt;
   }
-  for (JsonMembers members(value); members.Next();) {
-    if (const auto below = PathToItems(members.value(), table, depth + 1))
-      return absl::StrCat("[", JsonWriter().String(members.name()).text(), "]", *below);
+  std::vector<std::string> paths;
+  std::set<std::string> belows;
+  size_t count = 0;
+  for (JsonMembers members(value); members.Next(); ++count) {
+    const auto below = PathToItems(members.value(), table, depth + 1);
+    if (!below) continue;
+    paths.push_back(absl::StrCat("[", JsonWriter().String(members.name()).text(), "]", *below));
+    belows.insert(*below);
   }
+  if (paths.size() == 1) return paths[0];
+  // The path to one of several members would lose the others.
+  if (paths.size() == count && belows.size() == 1) return "[]" + *belows.begin();
   return std::nullopt;
 }
 

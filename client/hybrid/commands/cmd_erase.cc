@@ -56,10 +56,9 @@ absl::Status RemoveCopiesOfKeys(const EraseCommand& command, const PairConfig& c
 // A copy that no daemon renews keeps the rows of deleted items, whatever their table.
 absl::Status CheckSqlCopiesFollow(const PairConfig& config) {
   absl::StatusOr<Postgres> postgres =
-      config.sql.present
-          ? ConnectForSql(config.sql)
-          : Postgres::Connect({.url = config.postgres.url,
-                               .password_file = config.postgres.password_file});
+      config.sql.present ? ConnectForSql(config.sql)
+                         : Postgres::Connect({.url = config.postgres.url,
+                                              .password_file = config.postgres.password_file});
   if (!postgres.ok()) return postgres.status();
   for (SqlRenewal renewal;; SleepFor(kSlice)) {
     const absl::StatusOr<SqlCopies> copies = renewal.Read(*postgres);

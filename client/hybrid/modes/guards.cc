@@ -239,8 +239,8 @@ absl::Status AlterTriggers(Postgres& postgres, const std::string& table, const s
   const std::string after = absl::StrCat("after ", limit.count(), " s: transactions that ");
   if (holders->null(0, 0))
     return absl::DeadlineExceededError(absl::StrCat(after, "use ", table, " are still open"));
-  return absl::DeadlineExceededError(absl::StrCat(
-      after, "write ", table, " are still open: ", std::string(holders->text(0, 0))));
+  return absl::DeadlineExceededError(
+      absl::StrCat(after, "write ", table, " are still open: ", std::string(holders->text(0, 0))));
 }
 
 }  // namespace fastpath::hybrid

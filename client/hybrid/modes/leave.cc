@@ -48,9 +48,10 @@ absl::Status RenameTable(Postgres& postgres, const ModeSessionOptions& options,
   if (guarded->size() > 0) {
     const std::string left = LeftTableOf(mapping);
     options.say(absl::StrCat("renaming ", mapping.schema, ".", mapping.table, " to ", left));
-    absl::Status renamed = AlterTriggers(
-        postgres, table,
-        absl::StrCat("ALTER TABLE ", table, " RENAME TO ", Postgres::QuoteName(left)), options.limit);
+    absl::Status renamed =
+        AlterTriggers(postgres, table,
+                      absl::StrCat("ALTER TABLE ", table, " RENAME TO ", Postgres::QuoteName(left)),
+                      options.limit);
     if (!renamed.ok()) return renamed;
   }
   absl::Status status = guards.Remove(Guard::kRows);
@@ -65,7 +66,8 @@ absl::Status RenameTable(Postgres& postgres, const ModeSessionOptions& options,
 }  // namespace
 
 std::string LeftTableOf(const Mapping& mapping) {
-  std::string name(model::FirstCharacters(mapping.table, kTableNameLimitBytes - kLeftSuffix.size()));
+  std::string name(
+      model::FirstCharacters(mapping.table, kTableNameLimitBytes - kLeftSuffix.size()));
   return name.append(kLeftSuffix);
 }
 
@@ -95,8 +97,9 @@ absl::Status LeavePair(client::Client& client, const ModeSessionOptions& options
   }
   if (status.ok()) status = MarkTable(client, mapping);
   if (status.ok()) return status;
-  return {status.code(), absl::StrCat(status.message(), "\nthe mode is fastpath-only, and writes go ",
-                                      "on. Repeat the command to finish the move")};
+  return {status.code(),
+          absl::StrCat(status.message(), "\nthe mode is fastpath-only, and writes go ",
+                       "on. Repeat the command to finish the move")};
 }
 
 }  // namespace fastpath::hybrid

@@ -1,5 +1,5 @@
-// The last step of the mode `fastpath-only`: the entity's table in Fastpath becomes an ordinary one,
-// and its table in PostgreSQL gets another name, so that late readers fail.
+// The last step of the mode `fastpath-only`: the entity's table in Fastpath becomes an ordinary
+// one, and its table in PostgreSQL gets another name, so that late readers fail.
 //
 // Threads: any; calls block.
 #pragma once

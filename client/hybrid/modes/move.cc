@@ -53,9 +53,9 @@ class Move {
     if (!table.ok()) {
       if (!absl::IsFailedPrecondition(CheckLeftTableIsFree(session_.postgres(), mapping_)))
         return table.status();
-      return {table.status().code(),
-              absl::StrCat(table.status().message(), "\nif an earlier move has renamed the table to ",
-                           LeftTableOf(mapping_), ", rename it back first")};
+      return {table.status().code(), absl::StrCat(table.status().message(),
+                                                  "\nif an earlier move has renamed the table to ",
+                                                  LeftTableOf(mapping_), ", rename it back first")};
     }
     table_.emplace(*std::move(table));
     return guards_.Prepare(rows());

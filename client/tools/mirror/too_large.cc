@@ -6,7 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "client/json.h"
+#include "client/common/formats/json.h"
 #include "partition/model/codec.h"
 
 namespace fastpath::client::mirror {
@@ -49,7 +49,8 @@ struct Measure {
 const char* WhyDynamoRefuses(std::string_view text) {
   const bool small = 2 * text.size() <= model::kItemLimitBytes;
   if (small && std::ranges::count(text, '{') <= model::kDepthLimit) return nullptr;
-  const Result<Item> item = FromJson(text, Dialect::kTyped);
+  const absl::StatusOr<model::Item> item =
+      formats::JsonParser().ParseItem(text, model::Dialect::kTyped);
   if (!item.ok()) return "it cannot be read";
   Measure measure;
   for (const auto& [name, value] : *item) measure.Add(value, 1);

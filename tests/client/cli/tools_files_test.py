@@ -77,8 +77,15 @@ class Files(Shop):
         text = "id,v\na,x\nid,w\n"
         self.check(text, [{"id": "a", "v": "x"}, {"id": "id", "v": "w"}], self.remedy(text, "--types id:S"))
 
+    def test_lines_that_may_be_items_or_headers_are_refused(self):
+        text = "made,today\nid,v\na,x\n"
+        self.check(subprocess.check_output(self.remedy(text, r"tail -n \+\d+"), shell=True, input=text, text=True), [{"id": "a", "v": "x"}])
+        for text in ("id,v\na,x\nID,V\nb,y\n", "sep=,\nid,v\na,x\nsep=,\nid,v\nb,y\n"):
+            self.remedy(text, "this row looks like another header")
+
     def test_items_inside_other_objects(self):
-        for outer in ({"schema": {"fields": []}, "data": [A, B]}, {"it's": {"rows": [{"doc": TYPED_A}, {"doc": TYPED_B}]}}):
+        for outer in ({"schema": {"fields": []}, "data": [A, B]}, {"it's": {"rows": [{"doc": TYPED_A}, {"doc": TYPED_B}]}},
+                      {"0": A, "1": B}):
             text = json.dumps(outer)
             self.check(subprocess.check_output(self.remedy(text, "jq -c .*"), shell=True, input=text, text=True), [A, B])
 

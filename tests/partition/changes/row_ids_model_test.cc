@@ -171,7 +171,8 @@ class RowIdHistory {
       if (!owed.values().empty() && owed.row() == row_.id && owed.saved() > row_.saved) {
         model::Item drafts = ItemOf(owed.values());
         for (const api::Owed::Older& older : owed.older()) {
-          if (older.saved() <= row_.saved) drafts.Set(older.name(), *row_.drafts.Find(older.name()));
+          if (older.saved() <= row_.saved)
+            drafts.Set(older.name(), *row_.drafts.Find(older.name()));
         }
         EXPECT_TRUE(restores_ > 1 || serials_[drafts.Find("draft")->text()] >=
                                          serials_[row_.drafts.Find("draft")->text()])

@@ -29,7 +29,8 @@ void UseEveryCall(Process& writer, Process& reader, int id) {
   EXPECT_THAT(reader.Read(key, "body", {saved.token}), HasSubstr("text"));
   EXPECT_EQ(Must(reader->Query("moving", id, {}, {saved.token})).page->entities.size(), 1);
   EXPECT_THAT(reader->Save(key, Title("late"), first), Fails(ErrorClass::kConflict, ""));
-  EXPECT_THAT(reader->Snapshot(key, "", IfDraft(old)), Fails(ErrorClass::kConflict, "another draft"));
+  EXPECT_THAT(reader->Snapshot(key, "", IfDraft(old)),
+              Fails(ErrorClass::kConflict, "another draft"));
   EXPECT_THAT(reader->Delete(key, kAnyVersion, IfDraft(old)),
               Fails(ErrorClass::kConflict, "another draft"));
   EXPECT_EQ(Must(reader->Snapshot(key, "", IfDraft(text))).entity.Text("title"), "done");
@@ -66,7 +67,8 @@ TEST(RepositoryModes, AnApplicationMovesWhileItRuns) {
   EXPECT_THAT(alone.Read(key, "title", {token}), HasSubstr("only"));
   ++token.copy;
   EXPECT_THAT(alone->Get(key, {token}), Fails(ErrorClass::kInvalid, "another region"));
-  EXPECT_THAT(alone->Query("moving", 4, {}, {token}), Fails(ErrorClass::kInvalid, "another region"));
+  EXPECT_THAT(alone->Query("moving", 4, {}, {token}),
+              Fails(ErrorClass::kInvalid, "another region"));
   const std::string tag = Must(alone->Get(key)).entity->draft_tag;
   Must(alone->Delete(key, kAnyVersion, IfDraft(tag)));
 }
