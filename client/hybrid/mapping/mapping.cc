@@ -272,7 +272,8 @@ absl::Status BoundMapping::SetDrafts(const RowView& row, bool updated,
     drafts.left_out |= row[draft.source.column].kind == Datum::Kind::kUnchanged;
     bytes += row[draft.source.column].text.size();
   }
-  drafts.left_out |= updated && bytes > kSmallDraftsBytes;
+  const bool echo = drafts.saved > 1 && !drafts.copy;  // Its item has had that save.
+  drafts.left_out |= updated && (echo || bytes > kSmallDraftsBytes);
   for (const BoundAttribute& draft : drafts_) {
     if (drafts.left_out || row[draft.source.column].kind != Datum::Kind::kText) continue;
     absl::StatusOr<Value> value = ValueOf(draft, row);
