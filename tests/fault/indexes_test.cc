@@ -106,7 +106,7 @@ TEST_F(IndexesTest, TheCommandLineQueriesAndScansThem) {
 
 TEST_F(IndexesTest, TheCommandLineAddsVerifiesAndRemovesThem) {
   CreateOrders("");
-  EXPECT_THAT(Said("cluster verify-index orders", 1), HasSubstr("no active index"));
+  EXPECT_THAT(Said("cluster verify-index orders", 0), HasSubstr("has no index"));
   Said("table add-index orders by_cost --local --sort-key cost:N --keys-only --no-wait");
   EXPECT_EQ(Said("table add-index orders by_stage --partition-key stage --include note"),
             "index by_stage of orders is ACTIVE\n");

@@ -139,7 +139,12 @@ std::string CsvReader::Remark() const {
 
 bool CsvReader::IsStructure(const std::vector<std::string>& cells, uint64_t line) const {
   if (cells.size() == 1 && IsCountOfRows(cells[0])) return true;
-  return (line == header_line_ + 1 && IsRule(cells)) || RepeatsHeader(cells, headings_);
+  // Elsewhere, a lone dash is a usual cell of data.
+  const bool markdown = style_.separator == '|' && std::ranges::all_of(cells, [](const auto& cell) {
+                          return WithoutBlanks(cell).find_first_not_of("-:") == std::string::npos;
+                        });
+  return (line == header_line_ + 1 && (markdown || IsRule(cells))) ||
+         RepeatsHeader(cells, headings_);
 }
 
 // The cells below the header of another file would get the wrong names.
@@ -255,6 +260,12 @@ absl::Status CsvReader::NameColumns(const CsvHeader& header) {
     }
     const bool typed = header.types[columns_.size()].has_value();
     columns_.push_back({.name = name, .escaped = typed, .decodes = !typed});
+  }
+  // A data frame's row numbers have this name once the file was read and saved again.
+  if (std::string& first = columns_[0].name; first == "Unnamed: 0" && !header.types[0] &&
+                                             first != table_.partition_key().name() &&
+                                             first != table_.sort_key().name()) {
+    first.clear();
   }
   while (columns_.back().name.empty()) columns_.pop_back();  // Separators at the end of each row.
   return absl::OkStatus();

@@ -82,6 +82,7 @@ Exit BatchGet(Context& context, const BatchArguments& arguments) {
     if (!key) return WrongLine(line, exit);
     keys.push_back(*std::move(key));
   }
+  if (keys.empty()) return kOk;
   const Result<BatchGetAnswer> got = context.client()
                                          .BatchGet(keys, GetOptions()
                                                              .Eventual(arguments.eventual)

@@ -150,6 +150,10 @@ Exit VerifyIndexes(Context& context, const VerifyArguments& arguments) {
   Exit exit = kOk;
   const std::optional<api::Table> table = Describe(context, arguments.table, exit);
   if (!table) return exit;
+  if (table->indexes().empty() && arguments.index.empty()) {
+    PrintNote(absl::StrCat("table ", table->name(), " has no index"));
+    return kOk;
+  }
   const std::vector<std::string> indexes = IndexesToVerify(*table, arguments.index);
   if (indexes.empty()) return kRefused;
   bool differ = false;

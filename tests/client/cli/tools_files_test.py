@@ -83,6 +83,14 @@ class Files(Shop):
         for text in ("id,v\na,x\nID,V\nb,y\n", "sep=,\nid,v\na,x\nsep=,\nid,v\nb,y\n"):
             self.remedy(text, "this row looks like another header")
 
+    def test_short_rules_and_renamed_row_numbers_are_no_data(self):
+        for text in ("| id | v |\n|-|:-|\n| a | x |\n", "Unnamed: 0,id,v\n0,a,x\n"):
+            self.check(text, [{"id": "a", "v": "x"}])
+
+    def test_reads_of_nothing_succeed(self):
+        self.assertEqual(self.do("item batch-get", text=""), "")
+        self.do("cluster verify-index T")
+
     def test_items_inside_other_objects(self):
         for outer in ({"schema": {"fields": []}, "data": [A, B]}, {"it's": {"rows": [{"doc": TYPED_A}, {"doc": TYPED_B}]}},
                       {"0": A, "1": B}):
