@@ -31,7 +31,7 @@ WHERE tgname ~ '^(zz_)?fastpath_drafts_' AND tgparentid = 0 AND tgenabled <> 'D'
   AND argument[1] = $0)";
 
 // The triggers of drafts name their pair. Those of a leader or a pause only have a hash of it, so
-// $2 and $3 are this entity's prefixes.
+// $2 and $3 are this entity's prefixes. Those of release 0.5 begin with a SQLSTATE instead.
 constexpr char kOtherWritersQuery[] = R"(
 SELECT pg_catalog.string_agg(pg_catalog.format('DROP TRIGGER %I ON %s;', tgname, t), ' ')
 FROM pg_catalog.pg_trigger, CAST(tgrelid AS pg_catalog.regclass) t
@@ -39,7 +39,8 @@ WHERE tgrelid = pg_catalog.to_regclass($0) AND tgenabled <> 'D'
   AND (tgname ~ '^fastpath_(rows|pause)_'
     AND NOT pg_catalog.starts_with(tgname, $2) AND NOT pg_catalog.starts_with(tgname, $3)
   OR tgname ~ '^(zz_)?fastpath_drafts_'
-    AND pg_catalog.split_part(pg_catalog.encode(tgargs, 'escape'), E'\\000', 1) <> $1))";
+    AND pg_catalog.split_part(pg_catalog.encode(tgargs, 'escape'), E'\\000', 1)
+      NOT IN ($1, '55000')))";
 
 // The table's owner, unless the role can guard the table.
 constexpr char kGuardOwnerQuery[] = R"(

@@ -9,6 +9,7 @@ import atexit
 import contextlib
 import decimal
 import functools
+import itertools
 import json
 import os
 import pathlib
@@ -304,7 +305,7 @@ class World:
         self.fastpath = Fastpath(BIN, self.folder / "fastpath", nodes, "--groups", "4")
         self.fastpath.start()
         first = free_ports(20)
-        self.ports = iter(range(first, first + 20))
+        self.ports = itertools.chain(range(first, first + 20), iter(lambda: free_ports(1), None))
         self.postgres = Postgres(self.folder / "postgres", next(self.ports))
 
     def daemon(self, name, mappings, slot=None, ports=None):
