@@ -40,8 +40,7 @@ void AddStatus(CLI::App& app, Exit& exit) {
   added->add_flag("--json", command->json, "Print one JSON object");
   added->footer(
       "Exit codes: 0 the items follow their rows; 1 items may be wrong, a table in SQL is not "
-      "current, or there is a warning; "
-      "2 usage. Refused rows change only the exit code of `owed`");
+      "current, PostgreSQL has refused rows, or there is a warning; 2 usage");
   added->callback([command, &exit] { exit = RunStatus(*command); });
 }
 

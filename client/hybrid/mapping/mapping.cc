@@ -21,7 +21,7 @@ using model::Value;
 
 constexpr size_t kRowNameBytes = 200;  // Past it a hash stands for the rest.
 
-// An UPDATE brings drafts up to this size along, which spares a migration its rereads.
+// A migration's or a copy's UPDATE brings drafts up to this size along, which spares it rereads.
 constexpr size_t kSmallDraftsBytes = 1024;
 
 bool SameKeyValues(const client::Key& a, const client::Key& b) {
