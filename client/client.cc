@@ -139,6 +139,7 @@ Operation<WriteAnswer> Client::Put(std::string table, const Item& item, PutOptio
   api::Put& put = *request.mutable_write()->mutable_put();
   *put.mutable_item() = model::EncodeItem(item);
   SetCondition(options.condition, put);
+  if (options.no_fresh) request.set_fresh_conditions(false);
   if (options.return_old) put.set_return_values(api::ALL_OLD);
   put.set_return_item_on_failure(options.return_item_on_failure);
   return Impl::Ask<WriteAnswer>(impl_, std::move(request), Target::Key(), options.deadline,
@@ -165,6 +166,7 @@ Operation<WriteAnswer> Client::Update(const Key& key, const client::Update& upda
   *op.mutable_key() = key.ToProto();
   *op.mutable_update() = update.proto();
   SetCondition(options.condition, op);
+  if (options.no_fresh) request.set_fresh_conditions(false);
   op.set_return_values(options.return_values);
   op.set_return_item_on_failure(options.return_item_on_failure);
   return Impl::Ask<WriteAnswer>(impl_, std::move(request), Target::Key(), options.deadline,
@@ -181,6 +183,7 @@ Operation<WriteAnswer> Client::Delete(const Key& key, DeleteOptions options) {
   api::Delete& op = *request.mutable_write()->mutable_delete_();
   *op.mutable_key() = key.ToProto();
   SetCondition(options.condition, op);
+  if (options.no_fresh) request.set_fresh_conditions(false);
   if (options.return_old) op.set_return_values(api::ALL_OLD);
   op.set_return_item_on_failure(options.return_item_on_failure);
   return Impl::Ask<WriteAnswer>(impl_, std::move(request), Target::Key(), options.deadline,
@@ -230,7 +233,7 @@ Operation<TransactWriteAnswer> Client::TransactWrite(client::TransactWrite trans
   }
   if (options.fresh) {
     return Impl::Invalid<TransactWriteAnswer>(
-        impl_, absl::InvalidArgumentError("only reads can be fresh; a write's conditions are not"));
+        impl_, absl::InvalidArgumentError("Fresh() is for reads; conditions are fresh by default"));
   }
   api::TransactWriteRequest request = transaction.proto();
   request.set_return_capacity(options.return_capacity);
@@ -238,7 +241,8 @@ Operation<TransactWriteAnswer> Client::TransactWrite(client::TransactWrite trans
       impl_,
       [request = std::move(request), options](Core& core, Core::Done done) mutable {
         internal::RunTransactWrite(core, std::move(request), options.retry_conflicts,
-                                   ToTimeout(options.deadline), std::move(done));
+                                   ToTimeout(options.deadline), std::move(done),
+                                   /*earlier_tries=*/0, options.no_fresh);
       },
       internal::TransactWriteAnswerOf);
 }

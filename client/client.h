@@ -60,6 +60,7 @@ struct PutOptions {
     return return_item_on_failure = value, *this;
   }
   PutOptions& ReturnCapacity(bool value = true) { return return_capacity = value, *this; }
+  PutOptions& NoFresh(bool value = true) { return no_fresh = value, *this; }
   PutOptions& Deadline(Milliseconds value) { return deadline = value, *this; }
 
   client::Condition condition;
@@ -67,6 +68,9 @@ struct PutOptions {
   bool return_item_on_failure = false;  // The item that failed the condition.
   bool return_capacity = false;         // Report the consumed capacity.
   Milliseconds deadline{0};             // 0: the client's default. Below 0: nothing is sent.
+  // In a table with fresh reads, a condition on projected attributes waits for the pair like a
+  // read, or fails with NOT_FRESH. With `no_fresh` it is tested at once, and may miss commits.
+  bool no_fresh = false;
 };
 using DeleteOptions = PutOptions;
 
@@ -78,6 +82,7 @@ struct UpdateOptions {
     return return_item_on_failure = value, *this;
   }
   UpdateOptions& ReturnCapacity(bool value = true) { return return_capacity = value, *this; }
+  UpdateOptions& NoFresh(bool value = true) { return no_fresh = value, *this; }
   UpdateOptions& Deadline(Milliseconds value) { return deadline = value, *this; }
 
   client::Condition condition;
@@ -85,6 +90,7 @@ struct UpdateOptions {
   bool return_item_on_failure = false;
   bool return_capacity = false;
   Milliseconds deadline{0};
+  bool no_fresh = false;  // As in PutOptions.
 };
 
 struct GetOptions {

@@ -81,7 +81,7 @@ struct Options {
   // several threads may run it at once. It must not block, and an exception ends the process.
   std::function<void(const CallReport&)> on_call = {};
 
-  // Every read has GetOptions::no_fresh, unless it has `fresh`.
+  // Every call has `no_fresh`, unless it has `fresh`.
   bool no_fresh = false;
 };
 

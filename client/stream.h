@@ -35,6 +35,8 @@ struct StreamRecord {
   std::string source;       // For a projected row.
   uint64_t shift_us = 0;    // Not 0 after `fastpath cluster repair-time`.
   uint64_t restore_time = 0;  // Only in a journal; see api::StreamRecord.
+  // The stamp that the write had in its own region. It names the write in all regions of a table.
+  uint64_t written = 0;
   // The time of the change: microseconds since the Unix epoch.
   uint64_t time() const { return stamp - shift_us; }
 };

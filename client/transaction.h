@@ -96,7 +96,8 @@ struct TransactOptions {
   // last cancellation. (It always does so for reads, and for writes that gave way to an older one
   // or lost their coordinator before the decision.)
   TransactOptions& RetryConflicts(bool value = true) { return retry_conflicts = value, *this; }
-  // These two are for reads, as in GetOptions. With Fresh, all tables need fresh reads.
+  // As in GetOptions and PutOptions. Fresh is only for reads, and all their tables need fresh
+  // reads.
   TransactOptions& Fresh(bool value = true) { return fresh = value, *this; }
   TransactOptions& NoFresh(bool value = true) { return no_fresh = value, *this; }
   TransactOptions& ReturnCapacity(bool value = true) { return return_capacity = value, *this; }

@@ -58,6 +58,20 @@ const api::Table* FindTableNotPassed(const Replica& replica, const api::Request&
   return nullptr;
 }
 
+const api::Table* FindTableOfStaleCondition(const Replica& replica, const api::Request& request) {
+  const auto stale = [&](const auto& write, bool is_check) -> const api::Table* {
+    const api::Condition* condition = requests::ConditionOf(write);
+    const api::Table* table = condition ? replica.machine()->FindTable(write.table()) : nullptr;
+    const bool waits = table != nullptr && requests::NeedsBarrier(*table, *condition, is_check) &&
+                       std::ranges::count(request.passed(), table->space()) == 0;
+    return waits ? table : nullptr;
+  };
+  for (const api::TransactItem& item : request.transact_write().items()) {
+    if (const api::Table* table = stale(item, item.has_check())) return table;
+  }
+  return stale(request.write(), /*is_check=*/false);
+}
+
 // The tables of other replicas may be old, and the client must find the leader.
 void RefuseNotPassed(Replica& replica, const api::Table& table, ReplyDone done) {
   if (replica.RefusedUnlessServing(done)) return;

@@ -27,6 +27,8 @@ namespace fastpath::node {
 // Returns the first table for which a fresh read must be refused: it has not passed the table's
 // barrier, or demands a setting that the table lacks. Null: there is none.
 const api::Table* FindTableNotPassed(const Replica& replica, const api::Request& request);
+// Likewise for a write with `fresh_conditions`.
+const api::Table* FindTableOfStaleCondition(const Replica& replica, const api::Request& request);
 void RefuseNotPassed(Replica& replica, const api::Table& table, ReplyDone done);
 
 class Relay {

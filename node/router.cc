@@ -124,6 +124,7 @@ void Router::Serve(const api::Request& request, const requests::RequestTraits& t
           CheckingBarriersAgain(shard_, replica->group(), request, std::move(done)));
     }
   }
+  if (request.fresh_conditions() && RefusedAsStale(request, traits, pass, done)) return;
   if (ConsumesUnits(request)) return RouteWithinBudgets(request, traits, *pass, std::move(done));
   if (traits.serving.wait_us == 0 || traits.effect.writes) {
     return Route(request, traits, *pass, std::move(done));
@@ -202,6 +203,32 @@ api::Reply* Router::ServeAtOnce(const api::Request& request, const requests::Req
 }
 
 void Router::TakeReceipt(uint64_t receipt) const { parts_.throttle->TakeReceipt(receipt); }
+
+// A write that has run goes on, because it only fetches its stored answer. Any replica but a
+// serving leader refuses the write anyway.
+bool Router::RefusedAsStale(const api::Request& request, const requests::RequestTraits& traits,
+                            const std::shared_ptr<Pass>& pass, ReplyDone& done) {
+  Replica* replica = shard_->FindById(requests::GroupOf(request, traits.route));
+  if (replica == nullptr || !replica->serving()) return false;
+  const api::Table* table = FindTableOfStaleCondition(*replica, request);
+  if (table == nullptr) return false;
+  api::Reply refusal = requests::NotFreshReply(table->name(), api::NotFresh::NO_BARRIER,
+                                               "the condition has not passed its barrier");
+  if (request.has_transact_write()) {
+    TransactWrite(request, *pass, std::move(done),
+                  std::make_unique<api::Reply>(std::move(refusal)));
+  } else if (!IsSdkWrite(request) && !request.maybe_executed()) {
+    std::move(done)(refusal);
+  } else {
+    auto looked = [this, request, pass, done = std::move(done)](api::Reply& reply) mutable {
+      const bool has_run = reply.code() == api::UNKNOWN && reply.has_not_fresh();
+      has_run ? Write(request, *pass, std::move(done)) : std::move(done)(reply);
+    };
+    replica->RefuseUnlessAnswered(request.write(), pass->IdsOf(request, request.write().session()),
+                                  std::move(refusal), lifetime_.Guard(std::move(looked)));
+  }
+  return true;
+}
 
 void Router::RouteWithinBudgets(const api::Request& request, const requests::RequestTraits& traits,
                                 const Pass& pass, ReplyDone done) {

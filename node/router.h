@@ -82,6 +82,9 @@ class Router {
                           ReplyDone done);
   bool RefusedForHealth(const api::Request& request, const requests::RequestTraits& traits,
                         ReplyDone& done);
+  // Takes `done` if a condition of the write has not passed its barrier.
+  bool RefusedAsStale(const api::Request& request, const requests::RequestTraits& traits,
+                      const std::shared_ptr<Pass>& pass, ReplyDone& done);
   // Calls Route, unless a budget refuses the request.
   void RouteWithinBudgets(const api::Request& request, const requests::RequestTraits& traits,
                           const Pass& pass, ReplyDone done);

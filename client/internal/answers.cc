@@ -231,7 +231,8 @@ Result<StreamPage> StreamPageOf(const Answer& answer, const std::string& table) 
                             .transaction = proto.transaction(),
                             .source = proto.source(),
                             .shift_us = proto.shift_s() * kSecond_us,
-                            .restore_time = proto.restore_time()});
+                            .restore_time = proto.restore_time(),
+                            .written = proto.written()});
     absl::Status decoded = DecodeImage(proto.old_item(), page.records.back().old_item);
     decoded.Update(DecodeImage(proto.new_item(), page.records.back().new_item));
     if (!decoded.ok()) return Unreadable(Outcome::kRefused, decoded);

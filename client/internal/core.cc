@@ -86,6 +86,10 @@ void Core::Call(api::Request request, Target target, Micros timeout, Done done, 
   op.request = std::move(request);
   if (!trace_.empty()) op.request.set_trace(trace_.data(), trace_.size());
   if (caller_ != nullptr) *op.request.mutable_caller() = *caller_;
+  if (!op.request.has_fresh_conditions() && !options_.no_fresh &&
+      requests::HasCondition(op.request)) {
+    op.request.set_fresh_conditions(true);
+  }
   op.target = target;
   op.done = std::move(done);
   op.bytes = op.request.ByteSizeLong();

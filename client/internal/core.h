@@ -305,8 +305,10 @@ class Core {
   void BarrierTimedOut(Op& op);
   void FreshReadTimedOut(Op& op, Micros now);
 
-  // missing_rows.cc. False: the refusal with NO_ROW is final.
+  // write_barriers.cc. False: the refusal with NO_ROW is final.
   bool AwaitRow(Op& op);
+  void AwaitFreshItems(Op& op, const std::string& table);
+  void OnFreshItems(Op& op, Answer barrier);
 
   // hear.cc: answers and broken connections.
   void OnOpened(Link& link);

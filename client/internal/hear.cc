@@ -174,9 +174,9 @@ void Core::Learn(const Op& op, bool current, const api::Reply& reply, Micros now
 
 void Core::OnError(Op& op, api::Reply reply) {
   if (reply.has_throttled()) return OnThrottled(op, std::move(reply));
-  if (reply.has_not_fresh() && reply.not_fresh().reason() == api::NotFresh::NO_BARRIER &&
-      op.fresh != api::FRESH_NO) {
-    return OnNoBarrier(op, reply.not_fresh().table());
+  if (reply.has_not_fresh() && reply.not_fresh().reason() == api::NotFresh::NO_BARRIER) {
+    if (op.request.fresh_conditions()) return AwaitFreshItems(op, reply.not_fresh().table());
+    if (op.fresh != api::FRESH_NO) return OnNoBarrier(op, reply.not_fresh().table());
   }
   // Such calls would take the room of other groups' calls until their deadlines.
   if (reply.stopped() && op.routed &&

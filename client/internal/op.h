@@ -78,6 +78,7 @@ struct Core::Op {
   Micros fresh_until = 0;  // Then it fails with NOT_FRESH. 0: no table is known to be fresh.
   bool passed = false;     // Its last try relied on a barrier.
   bool vetted = false;     // A server has asked for a barrier, so the caller may make this read.
+  bool unsent = false;     // It ends once it has passed, since it only waits for a write's items.
   // The read goes on without a barrier, and fails with this if the server asks for one.
   std::shared_ptr<const api::Reply> excuse;
   // The passes that hold only for its keys, by table. Nothing: its own barrier is under way.

@@ -60,6 +60,11 @@ void Core::Try(Op& op, Micros now) {
     return;
   }
   if (op.fresh != api::FRESH_NO && !PassBarriers(op, now)) return;
+  if (op.unsent) {
+    Answer passed{.outcome = Outcome::kOk};
+    passed.reply.mutable_barrier()->set_space(op.request.passed(0));
+    return FinishLater(op, std::move(passed));
+  }
   bool needs_map = op.target.kind != Target::Kind::kAny;
   if (needs_map && !routing_.known()) {
     WaitForMap(op);

@@ -310,7 +310,8 @@ void ChangeTable(Core& core, api::UpdateTableRequest change, Micros timeout, Cor
   core.Call(
       std::move(request), Target::Group(0), timeout,
       [&core, deadline, name = std::move(name), done = std::move(done)](Answer changed) mutable {
-        if (changed.outcome != Outcome::kOk) return done(std::move(changed));
+        if (changed.outcome != Outcome::kOk || changed.reply.table().state() == api::DELETING)
+          return done(std::move(changed));
         WaitForTable(core, std::move(name), Until::kActiveButForIndexes,
                      core.TimeoutUntil(deadline), [done = std::move(done)](Answer answer) mutable {
                        // The change was made, even if the wait fails.

@@ -7,9 +7,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "client/internal/missing_rows.h"
 #include "client/internal/multi_call.h"
 #include "client/internal/tables.h"
+#include "client/internal/write_barriers.h"
 #include "client/transaction.h"
 #include "partition/model/codec.h"
 
@@ -80,13 +80,14 @@ bool CancelledOnlyBy(const Answer& answer, api::Code code) {
 class TransactWriteCall : public MultiCall<TransactWriteCall> {
  public:
   TransactWriteCall(Core& core, api::TransactWriteRequest request, bool retry_conflicts,
-                    Micros timeout, Core::Done done, int earlier_tries)
+                    Micros timeout, Core::Done done, int earlier_tries, bool no_fresh)
       : MultiCall(core, timeout),
         has_session_(request.has_session()),
         retry_conflicts_(retry_conflicts),
         done_(std::move(done)),
         earlier_tries_(earlier_tries) {
     *request_.mutable_transact_write() = std::move(request);
+    if (no_fresh) request_.set_fresh_conditions(false);
   }
 
   // Never ends inside this call.
@@ -222,9 +223,9 @@ const api::TransactReason* OnlyReason(
 }
 
 void RunTransactWrite(Core& core, api::TransactWriteRequest request, bool retry_conflicts,
-                      Micros timeout, Core::Done done, int earlier_tries) {
+                      Micros timeout, Core::Done done, int earlier_tries, bool no_fresh) {
   std::make_shared<TransactWriteCall>(core, std::move(request), retry_conflicts, timeout,
-                                      std::move(done), earlier_tries)
+                                      std::move(done), earlier_tries, no_fresh)
       ->Begin();
 }
 

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "partition/apply/clocks.h"
 #include "partition/apply/stream.h"
+#include "partition/commands/command_version.h"
 #include "partition/regions/merge.h"
 #include "partition/state/merge_admission.h"
 
@@ -51,9 +52,11 @@ absl::Status MergeState(const GroupState& state, Chunk& chunk, const ChunkStep& 
   const bool news = cell.present() && local.item.empty() && merged.state != remote;
   std::string& item = merged.state.item;
   StoreClock(cell, merged.state.clock, item.empty(), step.stamp);
-  RecordChange(
-      state, chunk, *step.table, cell, item,
-      {.stamp = step.stamp, .cause = CauseOfMerge(merged), .region = news ? 0 : link.region()});
+  ChangeOrigin origin{
+      .stamp = step.stamp, .cause = CauseOfMerge(merged), .region = news ? 0 : link.region()};
+  if (step.version >= kWrittenVersion && origin.cause == api::StreamRecord::REPLICATION)
+    origin.written = regions::HighestStamp(remote.clock);
+  RecordChange(state, chunk, *step.table, cell, item, origin);
   if (!item.empty()) {
     const ValueHeader header{step.stamp, ExpirySeconds(*step.table, item, step.stamp)};
     cell.ReplaceOwned(std::move(item), header);

@@ -69,7 +69,7 @@ absl::Status TryWrite(const GroupState& state, const Chunk& chunk, const ChunkSt
   }
   const bool projected = part.write->has_project();
   after.owed = projected ? std::move(rows.owes)
-                         : OwedByWrite(*part.table, step.stamp, *part.cell, after.item);
+                         : OwedByWrite(*part.table, part.write, step.stamp, *part.cell, after.item);
   return after.owed.has_value() ? CheckRoomToOwe(state, chunk, *part.table, step.stamp, *after.owed,
                                                  projected, *part.owed, outcome)
                                 : absl::OkStatus();

@@ -73,7 +73,7 @@ class Execution {
   // The next two are for a table with row ids, and set the outcome if they return false. The second
   // gives `after` the item's id, with a new version if a draft changes.
   bool TakesSaves();
-  bool KeepsRowId(std::string& after);
+  bool KeepsRowId(std::string& after, bool saves);
   void Remove();
   void ReturnOld(api::ReturnValues return_values);
 
@@ -131,7 +131,7 @@ void Execution::Put(std::string_view item, api::ReturnValues return_values) {
   if (!has_ids) {
     ReturnOld(return_values);
     cell_.Replace(item, header);
-  } else if (std::string with_id(item); KeepsRowId(with_id)) {
+  } else if (std::string with_id(item); KeepsRowId(with_id, /*saves=*/true)) {
     ReturnOld(return_values);
     cell_.ReplaceOwned(std::move(with_id), header);
   } else {
@@ -192,8 +192,9 @@ bool Execution::TakesSaves() {
   return false;
 }
 
-// Programs write back the items that they have read, so an old version is no error.
-bool Execution::KeepsRowId(std::string& after) {
+// Programs write back the items that they have read, so an old version is no error. A save counts
+// even if it changes nothing, because the item may have been set back behind its row.
+bool Execution::KeepsRowId(std::string& after, bool saves) {
   const std::string_view before = cell_.EncodedAt(stamp_);
   if (!before.empty() && cell_.header().version == kUnconfirmedVersion) {
     Refuse(outcome_, api::NO_ROW, "the item was restored, and its row has not been copied since");
@@ -207,7 +208,7 @@ bool Execution::KeepsRowId(std::string& after) {
     return false;
   }
   model::RowId id = model::RowIdOf(before);
-  if (DraftsDiffer(table_, before, after)) id.saved = NextSaved(id.saved, stamp_);
+  if (saves) id.saved = NextSaved(id.saved, stamp_);
   after = model::WithRowId(after, id);
   const bool fits = !model::IsTooLarge(after);
   if (!fits) Refuse(outcome_, api::TOO_LARGE, kItemTooLargeMessage);
@@ -240,7 +241,8 @@ absl::Status Execution::Update(const api::Update& update) {
     }
   }
   const bool has_ids = model::KeepsRowIds(table_);
-  if (has_ids && NamesDraft(table_, update.update()) && !TakesSaves()) {
+  const bool saves = has_ids && NamesDraft(table_, update.update());
+  if (saves && !TakesSaves()) {
     return absl::OkStatus();
   }
   const bool exists = cell_.VisibleAt(stamp_);
@@ -267,7 +269,7 @@ absl::Status Execution::Update(const api::Update& update) {
            ToStd(after.status().message()));
   } else if (idle && version_ >= kRemovalVersion) {
     Remove();
-  } else if (AllowsUpdate(*after) && (!has_ids || KeepsRowId(*after))) {
+  } else if (AllowsUpdate(*after) && (!has_ids || KeepsRowId(*after, saves))) {
     Store(update, *std::move(after), std::move(updated));
   }
   return absl::OkStatus();

@@ -7,6 +7,7 @@
 #include "partition/changes/owed_row.h"
 #include "partition/commands/limits.h"
 #include "partition/model/changes.h"
+#include "partition/model/row_id.h"
 #include "partition/state/admission.h"
 
 namespace fastpath::partition {
@@ -54,12 +55,33 @@ absl::Status TakeReceipt(const GroupState& state, Chunk& chunk, const api::Recei
   return absl::OkStatus();
 }
 
+// The top-level attributes that the write names, even if they stay as they are. A put names all
+// drafts of a row.
+model::AttributeNames AssignedBy(const api::Table& table, const command::Write* write,
+                                 std::string_view before) {
+  model::AttributeNames names;
+  if (!model::KeepsRowIds(table) || model::RowIdOf(before).row.empty()) return names;
+  if (write == nullptr || !write->has_update())
+    return model::NamesOf(table.write_behind().attributes());
+  const auto add = [&](const api::Path& path) { names.push_back(path.steps(0).name()); };
+  const api::UpdateTree& update = write->update().update();
+  std::ranges::for_each(update.set(), add, &api::SetAction::path);
+  std::ranges::for_each(update.remove(), add);
+  std::ranges::for_each(update.add(), add, &api::ValueAction::path);
+  std::ranges::for_each(update.delete_(), add, &api::ValueAction::path);
+  std::ranges::sort(names);
+  names.erase(std::unique(names.begin(), names.end()), names.end());
+  return names;
+}
+
 }  // namespace
 
-std::optional<api::Owed> OwedByWrite(const api::Table& table, Stamp stamp, Cell& item,
-                                     Cell& after) {
+std::optional<api::Owed> OwedByWrite(const api::Table& table, const command::Write* write,
+                                     Stamp stamp, Cell& item, Cell& after) {
   if (!after.changed()) return std::nullopt;
-  return OwedBy(table.write_behind(), item.EncodedAt(stamp), after.EncodedIfPresent());
+  const std::string_view before = item.EncodedAt(stamp);
+  return OwedBy(table.write_behind(), before, after.EncodedIfPresent(),
+                AssignedBy(table, write, before));
 }
 
 absl::Status CheckRoomToOwe(const GroupState& state, const Chunk& chunk, const api::Table& table,

@@ -13,7 +13,9 @@
 namespace fastpath::partition {
 
 // The change that is owed if a client's write makes `item` into `after`; nullopt if none is.
-std::optional<api::Owed> OwedByWrite(const api::Table& table, Stamp stamp, Cell& item, Cell& after);
+// `write` is null for a plain put.
+std::optional<api::Owed> OwedByWrite(const api::Table& table, const command::Write* write,
+                                     Stamp stamp, Cell& item, Cell& after);
 // Refuses the write in `outcome` if the table has no room for the change. Projected rows have twice
 // the room, because pending drafts may fill the table until their rows' deletions have arrived.
 absl::Status CheckRoomToOwe(const GroupState& state, const Chunk& chunk, const api::Table& table,

@@ -80,7 +80,8 @@ absl::Status ExecuteWatched(const GroupState& state, Chunk& chunk, ChunkStep& st
   if (absl::Status tried = ExecuteOn(step, after, rows); !tried.ok()) return tried;
   if (step.table->has_regions()) return FinishGlobalWrite(state, chunk, step, after);
   if (step.owed != nullptr && step.fence == nullptr) {
-    rows.owes = OwedByWrite(*step.table, step.stamp, *step.cell, after);
+    const command::Write* write = step.put.has_value() ? nullptr : &step.command->write();
+    rows.owes = OwedByWrite(*step.table, write, step.stamp, *step.cell, after);
   }
   if (rows.owes.has_value()) {
     absl::Status status = CheckRoomToOwe(state, chunk, *step.table, step.stamp, *rows.owes,

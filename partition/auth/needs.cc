@@ -19,6 +19,8 @@ class Needs {
  public:
   Needs(const Permit& permit, TableFinder find) : permit_(permit), find_(find) {}
 
+  const Permit& permit() const { return permit_; }
+
   // On the whole table. A rule opens a request to rights by partition key only by using AddItems.
   void Add(Right right, std::string_view table) {
     if (!permit_.May(right, table)) Deny(right, table);
@@ -89,11 +91,20 @@ class Needs {
 
 Reach ReachOf(const api::Key& key) { return {key.partition(), key.sort(), key.sort()}; }
 
-// A barrier for rows follows a refused write, and tells its caller no more than that write.
+// A barrier for single items tells its caller no more than the condition of a write. So the right
+// to write suffices for it.
 void AddBarrier(const api::BarrierRequest& barrier, std::string_view table, Needs& needs) {
-  const Right right = barrier.needs_rows() ? Right::kWrite : Right::kRead;
-  for (const api::Key& key : barrier.keys()) needs.AddItems(right, table, ReachOf(key));
-  needs.AddInPart(right, table);
+  const bool of_items =
+      !barrier.whole_partitions() && barrier.keys_size() + barrier.reads_size() > 0;
+  const auto right = [&](bool may_write) {
+    const bool of_write = barrier.needs_rows() || (may_write && of_items);
+    return of_write ? Right::kWrite : Right::kRead;
+  };
+  for (const api::Key& key : barrier.keys()) {
+    const Reach reach = ReachOf(key);
+    needs.AddItems(right(needs.permit().May(Right::kWrite, table, reach)), table, reach);
+  }
+  needs.AddInPart(right(needs.permit().MayInPart(Right::kWrite, table)), table);
 }
 
 // The next two are for api::WriteRequest and api::TransactItem.

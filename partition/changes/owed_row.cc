@@ -54,7 +54,6 @@ void KeepOlder(const api::Owed& older, api::Owed& newer) {
 
 void NoteOlder(const AttributeNames& names, std::string_view before, std::string_view after,
                api::Owed& owed) {
-  if (names.size() == 1) return;
   const model::RowId id = model::RowIdOf(before);
   for (const std::string_view name : names) {
     if (id.row.empty() || model::FindEncoded(before, name) != model::FindEncoded(after, name))
@@ -86,20 +85,24 @@ uint64_t OwedLimitBytes(const api::Table& table, const storage::BucketRange& buc
 }
 
 std::optional<api::Owed> OwedBy(const api::WriteBehind& settings, std::string_view before,
-                                std::string_view after) {
+                                std::string_view after, const AttributeNames& assigned) {
   const AttributeNames names = model::NamesOf(settings.attributes());
   const bool item_owed = settings.items() && before.empty() != after.empty();
-  if (!item_owed && model::FirstDifference(before, after, names).empty()) return std::nullopt;
+  const bool has_ids = settings.row_ids() && !settings.items();
+  const bool saved = has_ids && model::RowIdOf(after).saved > model::RowIdOf(before).saved;
+  if (!item_owed && !saved && model::FirstDifference(before, after, names).empty())
+    return std::nullopt;
   api::Owed owed;
   owed.set_values(model::WithValues({}, after, names));
   owed.set_deleted(after.empty());
-  if (settings.row_ids() && !settings.items()) {
+  AttributeNames lacked = model::NamesWithout(names, NamesIn(before));
+  if (has_ids) {
     model::RowId id = model::RowIdOf(after);
     owed.set_row(std::move(id.row));
     owed.set_saved(id.saved);
-    NoteOlder(names, before, after, owed);
+    NoteOlder(model::NamesWithout(names, assigned), before, after, owed);
+    lacked = model::NamesWithout(lacked, assigned);
   }
-  const AttributeNames lacked = model::NamesWithout(names, NamesIn(before));
   // The row of an expired item is still there. A new item must not inherit its columns.
   SetRemoved(owed.deleted() || item_owed ? names : model::NamesWithout(names, lacked), owed);
   return owed;

@@ -15,6 +15,7 @@
 
 #include "absl/status/statusor.h"
 #include "partition/api.pb.h"
+#include "partition/model/attributes.h"
 #include "partition/model/key.h"
 #include "storage/keys.h"
 
@@ -31,9 +32,9 @@ absl::StatusOr<api::Owed> DecodeOwed(std::string_view bytes);
 uint64_t OwedLimitBytes(const api::Table& table, const storage::BucketRange& buckets);
 
 // The values and removals that a client's write makes owed, if any. The items are encoded; an
-// absent one is empty.
+// absent one is empty. `assigned`, in order: the attributes that the write names.
 std::optional<api::Owed> OwedBy(const api::WriteBehind& settings, std::string_view before,
-                                std::string_view after);
+                                std::string_view after, const model::AttributeNames& assigned);
 // False: the row has only ended drafts, or is empty.
 inline bool HasPendingChange(const api::Owed& owed) {
   return !owed.values().empty() || !owed.removed().empty() || owed.deleted();

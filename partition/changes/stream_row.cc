@@ -9,6 +9,7 @@ namespace {
 constexpr char kStreamRowFormat = 1;
 constexpr char kJournalRowFormat = 2;
 constexpr char kMergedRowFormat = 3;
+constexpr char kReplicatedRowFormat = 4;
 constexpr size_t kStreamRowHeadBytes = 48;  // Room for the numbers and lengths.
 
 }  // namespace
@@ -29,7 +30,10 @@ std::string EncodeStreamRow(const StreamRow& row) {
   value.reserve(bytes);
   const bool timed = row.origin.restore_time != 0;
   const bool merged = timed && row.origin.region != 0;
-  value.push_back(merged ? kMergedRowFormat : timed ? kJournalRowFormat : kStreamRowFormat);
+  const bool replicated = !timed && row.origin.written != 0;
+  value.push_back(timed ? (merged ? kMergedRowFormat : kJournalRowFormat)
+                        : (replicated ? kReplicatedRowFormat : kStreamRowFormat));
+  if (replicated) raft::PutVarint(value, row.origin.written);
   if (timed) raft::PutVarint(value, row.origin.restore_time);
   if (merged) raft::PutVarint(value, row.origin.region);
   raft::PutVarint(value, row.origin.stamp);
@@ -46,7 +50,8 @@ std::string EncodeStreamRow(const StreamRow& row) {
 absl::StatusOr<StreamRow> DecodeStreamRow(std::string_view value) {
   const bool merged = value.starts_with(kMergedRowFormat);
   const bool timed = merged || value.starts_with(kJournalRowFormat);
-  if (!timed && !value.starts_with(kStreamRowFormat)) {
+  const bool replicated = value.starts_with(kReplicatedRowFormat);
+  if (!timed && !replicated && !value.starts_with(kStreamRowFormat)) {
     return absl::DataLossError("stream record of an unknown format");
   }
   value.remove_prefix(1);
@@ -55,6 +60,7 @@ absl::StatusOr<StreamRow> DecodeStreamRow(std::string_view value) {
   uint64_t cause = 0;
   uint64_t region = 0;
   bool whole = !timed || raft::TakeVarint(value, row.origin.restore_time);
+  whole = whole && (!replicated || raft::TakeVarint(value, row.origin.written));
   whole = whole && (!merged || (raft::TakeVarint(value, region) && region <= UINT32_MAX));
   for (uint64_t* number : {&row.origin.stamp, &row.offset, &kind, &cause}) {
     whole = whole && raft::TakeVarint(value, *number);

@@ -4,6 +4,7 @@
 //   value := u8(format = 1) rest                                        in a stream
 //          | u8(format = 2) varint(restore time) rest                   in a journal
 //          | u8(format = 3) varint(restore time) varint(region) rest    in a journal, for a merge
+//          | u8(format = 4) varint(written) rest                        in a stream, for a merge
 //   rest  := varint(stamp) varint(offset) varint(kind) varint(cause)
 //            text(pk sk) text(transaction) text(source) text(old item) text(new item)
 //   text  := varint(length) bytes
@@ -33,6 +34,7 @@ struct ChangeOrigin {
   std::string_view source;
   Stamp restore_time = 0;  // A stream's records have none.
   uint32_t region = 0;     // The sender of a merged change. Only a journal's records have it.
+  Stamp written = 0;       // Its stamp in its own region. Only a stream's records have it.
 };
 
 struct StreamRow {

@@ -24,7 +24,8 @@ bool ChangesWrites(const api::UpdateTableRequest& change) {
   return change.has_stream() || change.has_write_behind() || change.has_read_only() ||
          change.has_restored() || change.has_needs_project_right() || change.has_recovery_days() ||
          change.has_regions() || change.has_counters() || change.has_drop_earlier_streams() ||
-         change.has_fresh_pair() || change.has_sql_copy() || change.has_left_pair();
+         change.has_fresh_pair() || change.has_sql_copy() || change.has_left_pair() ||
+         change.has_entity_rules();
 }
 
 bool ChangesIndexes(const api::UpdateTableRequest& change) {

@@ -143,15 +143,20 @@ inline constexpr uint32_t kSharedEntryVersion = 29;
 inline constexpr uint32_t kVectorVersion = 29;
 // Drafts can belong to row ids: adds Project.drafts, and fields of WriteBehind and Owed.
 inline constexpr uint32_t kRowIdVersion = 30;
-// A table can leave its pair: adds Table.left_pair.
+// A table can leave its pair: adds Table.left_pair and Table.entity_rules.
 inline constexpr uint32_t kLeftPairVersion = 30;
+// Conditions can wait for the pair: adds Table.fresh_conditions.
+inline constexpr uint32_t kFreshConditionsVersion = 30;
+// The stream record of a merge has the stamp of the write in its own region.
+inline constexpr uint32_t kWrittenVersion = 30;
 // A write reports at least 1,024 bytes for each vector index that it changes.
 inline constexpr uint32_t kVectorMinimumVersion = 30;
 
 // Whether the change is about an index.
 bool ChangesIndexes(const api::UpdateTableRequest& change);
 // Whether it sets the stream, the recovery window, write-behind, read-only, needs_project_right,
-// fresh_pair, left_pair, sql_copy, regions or counters, drops earlier streams, or ends a restore.
+// fresh_pair, left_pair, entity_rules, sql_copy, regions or counters, drops earlier streams, or
+// ends a restore.
 bool ChangesWrites(const api::UpdateTableRequest& change);
 
 // The lowest version that knows the request's rights and budget.

@@ -19,6 +19,13 @@ void RestoreProjection(const api::Table& saved, TableUpdates& updates) {
   *updates.emplace_back().mutable_projection()->mutable_protect() = saved.protected_attributes();
 }
 
+void RestoreFreshConditions(const api::Table& saved, TableUpdates& updates) {
+  if (!saved.has_fresh_conditions()) return;
+  api::UpdateTableRequest::Projection& projection = *updates.emplace_back().mutable_projection();
+  *projection.mutable_protect() = saved.protected_attributes();
+  *projection.mutable_conditions() = saved.fresh_conditions();
+}
+
 void RestoreWriteBehind(const api::Table& saved, TableUpdates& updates) {
   if (!saved.has_write_behind()) return;
   // A table that no longer writes behind may still owe rows, but empty settings issue no space.
@@ -147,6 +154,12 @@ constexpr TableField kFieldsOfTable[] = {
      .in_plain_copy = false, .restored_at = RestoredAt::kNever, .restore = nullptr},
     {.number = api::Table::kLeftPairFieldNumber, .version = kLeftPairVersion,
      .set_by = SetBy::kCreator, .kept_by = KeptBy::kAll, .identifies = false,
+     .in_plain_copy = true, .restored_at = RestoredAt::kCreation, .restore = nullptr},
+    {.number = api::Table::kFreshConditionsFieldNumber, .version = kFreshConditionsVersion,
+     .set_by = SetBy::kLater, .kept_by = KeptBy::kAll, .identifies = false,
+     .in_plain_copy = false, .restored_at = RestoredAt::kBeforeRows, .restore = RestoreFreshConditions},
+    {.number = api::Table::kEntityRulesFieldNumber, .version = kLeftPairVersion,
+     .set_by = SetBy::kCreator, .kept_by = KeptBy::kMeta, .identifies = false,
      .in_plain_copy = true, .restored_at = RestoredAt::kCreation, .restore = nullptr},
 };
 

@@ -101,7 +101,7 @@ uint32_t VersionOfUpdateCase(const api::UpdateTableRequest& change) {
     case Change::kThroughput:
       return kThroughputVersion;
     case Change::kProjection:
-      return kProjectVersion;
+      return change.projection().has_conditions() ? kFreshConditionsVersion : kProjectVersion;
     case Change::kAddIndex:
       return std::max(kIndexVersion, VersionOfFields(change.add_index()));
     case Change::kRemoveIndex:
@@ -138,6 +138,7 @@ uint32_t VersionOfUpdateCase(const api::UpdateTableRequest& change) {
     case Change::kSqlCopy:
       return kSqlCopyVersion;
     case Change::kLeftPair:
+    case Change::kEntityRules:
       return kLeftPairVersion;
   }
   return kTableUpdateVersion;

@@ -364,7 +364,7 @@ void Meta::Revise(api::Table now, api::Table& table, storage::WriteBatch& batch)
   PutTable(table, batch);
 }
 
-// The first call issues a space for the fences. Later calls change only the protected attributes.
+// The first call issues a space for the fences. Later calls change only the other settings.
 bool Meta::ChangeProjection(const api::UpdateTableRequest::Projection& projection,
                             api::Table& table, storage::WriteBatch& batch,
                             command::Outcome& outcome) {
@@ -372,6 +372,7 @@ bool Meta::ChangeProjection(const api::UpdateTableRequest::Projection& projectio
   auto& names = *now.mutable_protected_attributes();
   names = projection.protect();
   std::sort(names.begin(), names.end());
+  if (projection.has_conditions()) *now.mutable_fresh_conditions() = projection.conditions();
   absl::Status valid = model::ValidateProtected(now);
   if (table.has_regions()) valid.Update(absl::InvalidArgumentError(model::kGlobalWithFences));
   if (table.left_pair()) valid.Update(model::HasLeftItsPair(table));
@@ -379,9 +380,10 @@ bool Meta::ChangeProjection(const api::UpdateTableRequest::Projection& projectio
     Refuse(outcome, api::INVALID, ToStd(valid.message()));
     return false;
   }
-  const auto& known = table.protected_attributes();
-  if (table.fence_space() != 0 &&
-      std::equal(names.begin(), names.end(), known.begin(), known.end())) {
+  if (table.fence_space() != 0 && std::ranges::equal(names, table.protected_attributes()) &&
+      now.has_fresh_conditions() == table.has_fresh_conditions() &&
+      std::ranges::equal(now.fresh_conditions().row_marks(),
+                         table.fresh_conditions().row_marks())) {
     return false;
   }
   if (table.state() != api::ACTIVE) {

@@ -77,6 +77,7 @@ absl::Status LeavePair(api::Table& now) {
   now.clear_protected_attributes();
   now.clear_needs_project_right();
   now.clear_fresh_pair();
+  now.clear_fresh_conditions();
   now.clear_write_behind();
   return absl::OkStatus();
 }
@@ -148,6 +149,8 @@ bool Meta::ChangeWrites(const api::UpdateTableRequest& change, Stamp stamp, api:
     now.set_needs_project_right(change.needs_project_right());
   } else if (change.has_fresh_pair()) {
     now.set_fresh_pair(change.fresh_pair());
+  } else if (change.has_entity_rules()) {
+    now.set_entity_rules(change.entity_rules());
   } else if (change.has_left_pair()) {
     if (change.left_pair()) valid = LeavePair(now);
   } else {

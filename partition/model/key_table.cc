@@ -16,6 +16,8 @@
 namespace fastpath::model {
 namespace {
 
+constexpr size_t kEntityRulesLimitBytes = 16u << 10;
+
 constexpr size_t kTableNameMinBytes = 3;
 constexpr size_t kTableNameMaxBytes = 255;
 constexpr size_t kKeyNameMaxBytes = 255;
@@ -128,6 +130,9 @@ absl::Status ValidateTable(const api::Table& table) {
   if (table.left_pair() &&
       (table.fence_space() != 0 || table.has_write_behind() || !table.fresh_pair().empty())) {
     return HasLeftItsPair(table);
+  }
+  if (table.entity_rules().size() > kEntityRulesLimitBytes) {
+    return InvalidParameter("the defaults and other rules of an entity have at most 16 KiB");
   }
   if (table.restoring().size() > kTableNameMaxBytes) {
     return InvalidParameter("the name of the backup that is restored is too long");

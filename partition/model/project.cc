@@ -154,6 +154,10 @@ absl::Status ValidateProtected(const api::Table& table) {
   const Names& names = table.protected_attributes();
   if (absl::Status status = Check("protect", names, sorted); !status.ok()) return status;
   if (absl::Status status = CheckNoKeys(table, "protect", names); !status.ok()) return status;
+  AttributeNames marked;
+  const Names& marks = table.fresh_conditions().row_marks();
+  if (absl::Status status = Check("row_marks", marks, marked); !status.ok()) return status;
+  if (!std::ranges::is_sorted(marks)) return InvalidField("row_marks", "they must ascend");
   AttributeNames behind;
   const Names& owed = table.write_behind().attributes();
   if (absl::Status status = Check("write_behind", owed, behind); !status.ok()) return status;

@@ -172,6 +172,7 @@ absl::Status AddStreamRecords(const std::vector<std::optional<std::string>>& val
     record.set_stamp(row->origin.stamp);
     record.set_restore_time(row->origin.restore_time);
     record.set_region(row->origin.region);
+    record.set_written(row->origin.written);
     record.set_kind(row->kind);
     record.set_cause(row->origin.cause);
     if (!row->origin.transaction.empty()) *record.mutable_transaction() = row->origin.transaction;

@@ -4,6 +4,8 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "partition/expression/evaluate.h"
+#include "partition/model/row_id.h"
 
 namespace fastpath::requests {
 namespace {
@@ -41,6 +43,25 @@ absl::InlinedVector<std::string_view, 1> TablesRead(const api::Request& request)
   std::sort(tables.begin(), tables.end());
   tables.erase(std::unique(tables.begin(), tables.end()), tables.end());
   return tables;
+}
+
+bool HasCondition(const api::Request& request) {
+  if (request.has_write()) return ConditionOf(request.write()) != nullptr;
+  return std::ranges::any_of(request.transact_write().items(),
+                             [](const auto& item) { return ConditionOf(item) != nullptr; });
+}
+
+bool NeedsBarrier(const api::Table& table, const api::Condition& condition, bool is_check) {
+  if (!table.has_fresh_conditions() || !NeedsBarrier(table)) return false;
+  if (is_check) return true;
+  if (!expression::ValidateCondition(condition).ok()) return false;
+  return std::ranges::any_of(expression::AttributesOf(condition), [&](std::string_view name) {
+    const auto& marks = table.fresh_conditions().row_marks();
+    const auto& projected = table.protected_attributes();
+    return name != model::kRowAttribute && name != model::kSavedAttribute &&
+           std::binary_search(projected.begin(), projected.end(), name) &&
+           !std::binary_search(marks.begin(), marks.end(), name);
+  });
 }
 
 const char* ReasonName(api::NotFresh::Reason reason) {

@@ -32,6 +32,20 @@ inline bool NeedsBarrier(const api::Table& table) {
          !table.write_behind().unfed();
 }
 
+// Takes an api::WriteRequest or an api::TransactItem. Null: it has no condition.
+template <class Write>
+const api::Condition* ConditionOf(const Write& write) {
+  if constexpr (requires { write.check(); }) {
+    if (write.has_check()) return &write.check().condition();
+  }
+  if (write.update().has_condition()) return &write.update().condition();
+  if (write.put().has_condition()) return &write.put().condition();
+  return write.delete_().has_condition() ? &write.delete_().condition() : nullptr;
+}
+bool HasCondition(const api::Request& request);
+// Whether the condition of a write must wait for the table's barrier. An invalid one need not.
+bool NeedsBarrier(const api::Table& table, const api::Condition& condition, bool is_check);
+
 // The label of the metrics, such as "no_daemon". Never change it.
 const char* ReasonName(api::NotFresh::Reason reason);
 // `why` completes "... is not fresh (no_daemon): ".

@@ -49,14 +49,15 @@ api::Table TableWithAllFields() {
       tuning { table_class: STANDARD class_changed: 1 } needs_project_right: true
       enforce: true hidden_hot_keys: 'i' recovery_days: 1 journal { space: 7 }
       regions { own: 1 members { id: 1 } } counters: 'c' earlier_streams { space: 8 }
-      fresh_pair: 'f' ttl_grace_s: 1 sql_copy: true left_pair: true)");
+      fresh_pair: 'f' ttl_grace_s: 1 sql_copy: true left_pair: true
+      fresh_conditions { row_marks: 'a' } entity_rules: 'e')");
 }
 
 void ExpectFieldsClassified(const google::protobuf::Descriptor* message) {
   // These messages are always copied whole. The numbers count their fields.
-  const std::map<std::string, int> whole = {{"KeyAttribute", 2}, {"Tag", 2},   {"TtlChange", 4},
-                                            {"Throughput", 4},   {"Floor", 3}, {"Region", 4},
-                                            {"Vector", 4}};
+  const std::map<std::string, int> whole = {
+      {"KeyAttribute", 2}, {"Tag", 2},    {"TtlChange", 4}, {"Throughput", 4},
+      {"Floor", 3},        {"Region", 4}, {"Vector", 4},    {"FreshConditions", 1}};
   if (const auto known = whole.find(message->name()); known != whole.end()) {
     EXPECT_EQ(message->field_count(), known->second)
         << message->name() << " has a new field. If it needs its own command version or setter, "
@@ -97,7 +98,7 @@ TEST(TableFields, ADefinitionLacksWhatIsSetLater) {
   EXPECT_EQ(SetFieldsOf(defined),
             "name space partition_key sort_key ttl_attribute state created deletion_protection "
             "tags throughput indexes stream restoring tuning needs_project_right enforce "
-            "fresh_pair ttl_grace_s left_pair");
+            "fresh_pair ttl_grace_s left_pair entity_rules");
   EXPECT_EQ(SetFieldsOf(defined.stream()), "view keep_seconds");
   EXPECT_EQ(SetFieldsOf(defined.tuning()), "table_class");
   EXPECT_FALSE(DefinitionOf(TableOfText("stream { closed: true }")).has_stream());
@@ -110,7 +111,7 @@ TEST(TableFields, MetaAndGroupsKeepTheirOwn) {
             "name space partition_key sort_key ttl_attribute state created revision fence_space "
             "protected_attributes indexes stream write_behind read_only restoring "
             "needs_project_right recovery_days journal regions counters earlier_streams fresh_pair "
-            "ttl_grace_s sql_copy left_pair");
+            "ttl_grace_s sql_copy left_pair fresh_conditions");
   EXPECT_EQ(SetFieldsOf(in_group.indexes(0)),
             "name local partition_key sort_key projection included space state partitioned async "
             "more_partition_keys more_sort_keys former_space vector");
@@ -138,7 +139,7 @@ TEST(TableFields, ARestoreSetsEachFieldAtItsMoment) {
   const api::Table created = RestoredAtCreation(saved);
   EXPECT_EQ(SetFieldsOf(created),
             "name partition_key sort_key ttl_attribute tags throughput indexes stream restoring "
-            "tuning needs_project_right enforce fresh_pair ttl_grace_s left_pair");
+            "tuning needs_project_right enforce fresh_pair ttl_grace_s left_pair entity_rules");
   ASSERT_EQ(created.indexes_size(), 1);
   EXPECT_EQ(SetFieldsOf(created.indexes(0)),
             "name local partition_key sort_key projection included throughput tuning async "
@@ -148,13 +149,14 @@ TEST(TableFields, ARestoreSetsEachFieldAtItsMoment) {
     for (const auto& update : RestoringUpdates(saved, moment)) names += SetFieldsOf(update) + ";";
     return names;
   };
-  EXPECT_EQ(changes(RestoredAt::kBeforeRows), "projection;write_behind;write_behind;counters;");
+  EXPECT_EQ(changes(RestoredAt::kBeforeRows),
+            "projection;write_behind;write_behind;counters;projection;");
   EXPECT_EQ(changes(RestoredAt::kAfterRows), "read_only;");
   EXPECT_EQ(changes(RestoredAt::kOpening), "deletion_protection;");
   EXPECT_EQ(
       SetFieldsOf(PlainCopyOf(saved)),
       "name partition_key sort_key throughput indexes tuning needs_project_right enforce counters "
-      "fresh_pair left_pair");
+      "fresh_pair left_pair entity_rules");
 }
 
 TEST(TableFields, ABackupNamesItsRegionsAndHasOnlyTheJournalOfItsArchive) {

@@ -815,6 +815,58 @@ TEST_F(MissingRows, AKeyThatOnlyWritesMayAskForItsRow) {
   EXPECT_EQ(Await(save).end, "OK");
 }
 
+class FreshConditions : public FreshReads {
+ protected:
+  void StartWithPrices() {
+    Start(Roomy(1, /*groups=*/2));
+    Change("projection { protect: ['has_row', 'price'] conditions { row_marks: 'has_row' } }");
+  }
+  static api::Request CountingUnless(const std::string& attribute) {
+    api::Request count = In(kOrders, Increment("a", 1));
+    api::Update& update = *count.mutable_write()->mutable_update();
+    update.mutable_condition()->mutable_not_exists()->add_steps()->set_name(attribute);
+    return count;
+  }
+  model::Value Count() {
+    return *model::DecodeItem(Must(Ask(Get(kOrders, "a", false))).get().item())->Find("n");
+  }
+};
+
+TEST_F(FreshConditions, OnlyConditionsOnProjectedValuesNeedTheDaemon) {
+  StartWithPrices();
+  for (const char* attribute : {"has_row", "fastpath_row", "own"})
+    EXPECT_EQ(End(CountingUnless(attribute)), "OK");
+  EXPECT_EQ(Await(Begin(CountingUnless("price"))).reply.code(), api::NOT_FRESH);
+  api::Request unfresh = CountingUnless("price");
+  unfresh.set_fresh_conditions(false);
+  EXPECT_EQ(End(unfresh), "OK");
+  EXPECT_EQ(Count(), model::Value::Num(4));
+}
+
+TEST_F(FreshConditions, AWriteWaitsOnceAndItsRetryNeedsNoBarrier) {
+  StartWithPrices();
+  CreateKey("WRITER", "write: 'orders'");
+  Look();
+  const api::Request call = AsCaller("WRITER", AsSdkCall(CountingUnless("price"), 1));
+  const Reading& first = BeginAndWait(call);
+  RunFor(3 * kMoment);
+  EXPECT_EQ(first.end, "WAITS");
+  Pass(Look());
+  EXPECT_EQ(Await(first).end, "OK");
+  const uint64_t barriers = BarriersSent();
+  EXPECT_EQ(End(call), "OK");
+  EXPECT_EQ(BarriersSent(), barriers);
+  EXPECT_EQ(Count(), model::Value::Num(1));
+}
+
+TEST_F(FreshConditions, ARowThatIsSetAsideFailsItsConditions) {
+  StartWithPrices();
+  aside_ = {"a"};
+  Serve();
+  EXPECT_EQ(Await(Begin(CountingUnless("price"))).reply.not_fresh().reason(),
+            api::NotFresh::SET_ASIDE);
+}
+
 TEST_F(FreshReads, TheSettingDoesNotWaitForAReplacedNode) {
   StartCluster(Roomy(1, /*groups=*/1));
   const uint32_t former = cluster().IdOf(2);

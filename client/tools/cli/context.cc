@@ -233,7 +233,7 @@ Exit Report(const Context& context, const Failure& failure) {
   }
   if (!context.json) PrintReasons(context, failure.reasons);
   if (failure.code == api::NOT_FRESH && !context.fresh)
-    PrintNote("With --no-fresh the command reads the items as they are, which may be old.");
+    PrintNote("With --no-fresh the command takes the items as they are, which may be old.");
   return ExitOf(failure);
 }
 

@@ -253,7 +253,7 @@ void AddKeyOrWhere(CLI::App* command, Context& context, ItemArguments& arguments
                  "All items for which this holds, in PartiQL: \"total < 5 AND city = 'Bonn'\"; "
                  "with --key, a condition on that item");
   AddBulkOptions(*command, arguments.bulk);
-  AddNoFresh(*command, context)->needs("--where")->excludes("--key")->group("All matching items");
+  AddNoFresh(*command, context);
 }
 
 void AddCapacity(CLI::App* command, ItemArguments& arguments) {
@@ -285,6 +285,7 @@ void AddItemCommands(CLI::App& app, Context& context, Exit& exit) {
   AddWhereOption(*command, put->where,
                  "Only if this holds for the old item, in PartiQL: \"stock >= 5\"");
   AddConditionOptions(command, *put);
+  AddNoFresh(*command, context);
   AddCapacity(command, *put);
   AddReturns(command, *put, {"none", "old"});
 

@@ -378,6 +378,7 @@ void AddTransactCommands(CLI::App& app, Context& context, Exit& exit) {
                       "1 to 36 bytes: retries with this token within ten minutes count once");
   command->add_flag("--retry-conflicts", write->retry_conflicts,
                     "Retry after conflicts with other transactions, until the timeout");
+  AddNoFresh(*command, context);
   command->footer(kWriteFooter);
 
   auto get = std::make_shared<TransactArguments>();

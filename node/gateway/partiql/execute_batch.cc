@@ -32,6 +32,7 @@ struct BatchEntry {
 struct StatementBatch {
   std::vector<BatchEntry> entries;
   size_t pending = 0;
+  bool writes = false;
   bool counts_once = false;  // It writes, and the SDK's next try will be recognised.
   WantsCapacity wants = WantsCapacity::kNone;
   Slicer* slicer = nullptr;
@@ -80,6 +81,7 @@ absl::Status ReadBatch(Call& call, StatementBatch& batch) {
       return absl::FailedPreconditionError("Provided list of item keys contains duplicates");
     }
   }
+  batch.writes = writes;
   batch.counts_once = writes && !call.sender.identity.empty();
   // An error that an old schema may have caused stands only after the call has started again.
   return call.restart ? suspect : absl::OkStatus();
@@ -99,6 +101,7 @@ BatchCode BatchCodeOf(const Error& error) {
       {"#ValidationException", "ValidationError"},
       {"#ProvisionedThroughputExceededException", "ProvisionedThroughputExceeded"},
       {"#ThrottlingException", "ThrottlingError", true},
+      {"#NotFreshException", "ThrottlingError", true},
       {"#TransactionConflictException", "TransactionConflict", true}};
   for (const BatchCode& code : kCodes) {
     if (error.type.ends_with(code.exception)) return code;
@@ -152,8 +155,11 @@ struct StatementList {
 void AnswerStatements(StatementBatch& batch) {
   for (size_t i = 0; i < batch.entries.size(); ++i) {
     const BatchEntry& entry = batch.entries[i];
-    // SDKs know no such code for one statement.
-    if (entry.error && entry.error->not_fresh != nullptr) return batch.end(Render(*entry.error));
+    // SDKs know no such code for one statement. But the other writes of a batch may have run.
+    if (entry.error && entry.error->not_fresh != nullptr) {
+      if (!batch.writes) return batch.end(Render(*entry.error));
+      if (entry.answer.outcome == Outcome::kRefused) continue;
+    }
     // The SDK's retry counts once. A program that sent the statement again could execute it twice.
     // A node throttles a statement only if no earlier try can have executed it.
     const bool throttled =

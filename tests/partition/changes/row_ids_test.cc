@@ -177,9 +177,8 @@ TEST_F(RowIds, ASaveNeedsARowAndItsRefusalIsNotRecorded) {
 TEST_F(RowIds, OnlyASaveRaisesTheVersionAlsoBeyondItsStamp) {
   Insert("x", "first");
   group_.Run(UpdateOf(S("a"), Set("own", N(1))));
-  Save("first");
   EXPECT_EQ(Id(), (model::RowId{"x", 0}));
-  Save("second");
+  Save("first");
   EXPECT_EQ(Id().saved, group_.log.stamp);
   const uint64_t ahead = 2 * group_.log.stamp;
   Send({.row = "x", .saved = ahead, .columns = Text("third")});
@@ -255,6 +254,24 @@ TEST_F(RowIds, ASaveAfterASetBackKeepsTheColumnsOfOtherDrafts) {
   Send({.row = "x", .saved = known + 50, .columns = Text("lost"), .copy = true});
   EXPECT_EQ(State(), "x lost, owes lost");
   EXPECT_EQ(TextIn(group_.Item("a"), "note"), "again");
+}
+
+TEST_F(RowIds, ASaveOwesEachDraftThatItAssigns) {
+  Insert("x", "first");
+  api::UpdateTree form = Set("draft", S("first"));
+  form.MergeFrom(Set("note", S("changed")));
+  group_.Run(UpdateOf(S("a"), form));
+  EXPECT_EQ(Owed().older_size(), 0);
+}
+
+TEST_F(RowIds, ASaveThatChangesNothingOutlivesASetBack) {
+  Insert("x", "stale");
+  const uint64_t lost = group_.log.stamp + 50;
+  group_.NextStamp(lost + 50);
+  Save("stale");
+  group_.Run(UpdateOf(S("a"), Set("note", S("changed"))));
+  Send({.row = "x", .saved = lost, .columns = Text("newer"), .copy = true});
+  EXPECT_EQ(State(), "x stale, owes stale");
 }
 
 TEST_F(RowIds, ADraftThatIsAddedUnderAPendingSaveKeepsItsColumn) {

@@ -1,5 +1,8 @@
-// A save on an item without a row id is refused with NO_ROW. The client then has the pair's daemon
-// look for the row, and tries once more (partition/changes/DESIGN.md "Row ids").
+// The barriers that a write sends after a refusal, before it tries again:
+// - NO_ROW: the item has no row id, so the pair's daemon looks for the row
+//   (partition/changes/DESIGN.md "Row ids").
+// - NO_BARRIER: a condition is about PostgreSQL's values
+//   (client/hybrid/DESIGN.md "Fresh conditions").
 //
 // Thread-safe: no state.
 #pragma once
