@@ -95,6 +95,7 @@ api::Table TableAtTimeOf(const api::Stream& stream, const api::Table& table) {
   *then.mutable_partition_key() = table.partition_key();
   if (table.has_sort_key()) *then.mutable_sort_key() = table.sort_key();
   *then.mutable_stream() = stream;
+  if (table.has_regions()) *then.mutable_regions() = table.regions();
   return then;
 }
 
@@ -116,6 +117,8 @@ void WriteRecord(model::JsonWriter& json, const api::StreamRecord& record, const
   json.Name("SizeBytes").Number(bytes);
   json.Name("StreamViewType").String(api::Stream::View_Name(table.stream().view())).EndObject();
   WriteCause(json, record.cause(), !source_arn.empty());
+  if (!source_arn.empty() && table.has_regions() && record.written() != 0)
+    json.Name("fastpathWriteId").String(absl::StrCat(record.written()));
   if (!source_arn.empty()) json.Name("eventSourceARN").String(source_arn);
   json.EndObject();
 }

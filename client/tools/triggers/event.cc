@@ -17,6 +17,7 @@ api::StreamRecord Encoded(const StreamRecord& record) {
   encoded.set_sequence(record.sequence);
   encoded.set_stamp(record.time());
   encoded.set_kind(record.kind);
+  encoded.set_written(record.cause == api::StreamRecord::CLIENT ? record.stamp : record.written);
   encoded.set_cause(record.cause);
   *encoded.mutable_key() = record.key.ToProto();
   if (record.old_item) encoded.set_old_item(model::EncodeItem(*record.old_item));
