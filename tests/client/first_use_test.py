@@ -204,7 +204,6 @@ class Totals(WithNode):
                 "id,n\na,10.25\nb,20.5\nTotal (2 rows),31\n": 4,
                 "id,n\na,5\nb,-5\nTotal,0\n": 4,
                 'id,n\na,"$1,200.50"\nb,$7.25\nTotal,"$1,207.75"\n': 4,
-                "id,n\na,1\nb,2\nSubtotal a,3\nc,4\nd,5\nSubtotal c,9\nTotal,12\n": 8,
                 "id,n,price\na,12,3.25\nb,7,10.5\nc,4,1.1\nall,23,14.85\n": 5,
                 "id,name,n\na,x,12\nb,y,7\nc,z,4\nall,,23\n": 5,
                 "id,n\na,0.1\nb,0.2\ntotal,0.30000000000000004\n\n": 4}.items():
@@ -214,6 +213,20 @@ class Totals(WithNode):
                 self.assertEqual(self.imported(text, "--totals", "skip"), (0, above, []))
                 self.assertEqual(self.imported(text, "--totals", "keep"), (0, above + 1, []))
         self.assertEqual(self.imported('{"id":{"S":"a"},"n":{"N":"1"}}\n{"id":{"S":"Total"},"n":{"N":"1"}}\n'), (0, 2, []))
+
+    def test_subtotals_are_refused(self) -> None:
+        text = "id,n\na,1\nb,2\nSubtotal a,3\nc,4\nd,5\nWest Total,9\ne,7\nSubtotal,7\nGrand Total,19\n"
+        self.assertEqual(self.imported(text), (1, 2, [4]))
+        self.assertEqual(self.imported(text, "--totals", "skip"), (0, 5, []))
+        self.assertEqual(self.imported(text, "--totals", "keep"), (0, 9, []))
+
+    def test_totals_of_one_row_of_counts_and_in_first_place(self) -> None:
+        for text in ("id,city,n\na,Bonn,12\nBonn Total,,12\nb,Ulm,3\n", "id,n\na,10\nb,25\nAll,35\n", "id,n\nTotal,35\na,10\nb,25\n",
+                     "id,n\na,10\nb,25\nTotal,2\n"):
+            with self.subTest(text):
+                self.assertEqual(self.imported(text)[0], 1)
+                self.assertEqual(self.imported(text, "--totals", "skip"), (0, 2, []))
+        self.assertEqual(self.imported("id,n\nTotal,260\nShell,380\nBP,240\n"), (0, 3, []))
 
     def test_totals_that_are_no_item_stay_errors(self) -> None:
         self.assertEqual(self.imported("id,n\na,1\nb,2\n,3\n\n"), (1, 2, [4]))
@@ -227,7 +240,7 @@ class Totals(WithNode):
     def test_ordinary_rows_raise_no_alarm(self) -> None:
         for text in ("id,n\na,1\nb,2\nc,3\n", "id,n\na,5\nb,5\n", "id,n,m\na,10,1\nb,20,1\nc,30,1\nd,60,3\n", "id,n\na,0\nb,0\nc,0\nd,0\n",
                      "id,n\nShell,380\nBP,240\nTotal,260\n", "id,year\nGhost,1990\nTotal Recall,1990\n", "id,n\nTotal,3\n",
-                     "id,kind,n\na,sum,1\nb,sum,2\nc,sum,3\n", "id,note,n\na,x,1\nb,y,2\nc,,3\n", "id,n\na,1\nb,2\nTotal,3\nc,4\n"):
+                     "id,kind,n\na,sum,1\nb,sum,2\nc,sum,3\n", "id,note,n\na,x,1\nb,y,2\nc,,3\n", "id,n\na,1\nb,2\nTotal,5\nc,4\n"):
             with self.subTest(text):
                 self.assertEqual(self.imported(text), (0, text.count("\n") - 1, []))
 

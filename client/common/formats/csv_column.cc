@@ -21,6 +21,9 @@ constexpr std::pair<std::string_view, CellType> kTypeWords[] = {
     {"S", CellType::kText},    {"N", CellType::kNumber},  {"B", CellType::kBinary},
     {"BOOL", CellType::kBool}, {"JSON", CellType::kJson}, {"ANY", CellType::kAny}};
 
+constexpr std::string_view kDynamoDbTypes[] = {"S", "N", "B",  "BOOL", "NULL",
+                                               "M", "L", "SS", "NS",   "BS"};
+
 std::optional<CellType> TypeOfWord(std::string_view word) {
   for (const auto& [known, type] : kTypeWords) {
     if (known == word) return type;
@@ -52,6 +55,19 @@ bool IsPlainNumber(const std::string& digits) {
   return model::Number::Parse(digits).ok();
 }
 
+// Programs write ="007", so that a spreadsheet keeps the zeros.
+bool IsTextFormula(std::string_view cell) {
+  return cell.starts_with("=\"") && cell.find('"', 2) == cell.size() - 1;
+}
+
+// A data frame of boto3's items has such cells.
+bool IsTypedInPython(std::string_view cell) {
+  return (cell.starts_with('{') || cell.starts_with('[')) &&
+         std::ranges::any_of(kDynamoDbTypes, [&](std::string_view type) {
+           return cell.find("{'" + std::string(type) + "': ") != cell.npos;
+         });
+}
+
 std::string Short(const std::string& cell) {
   return cell.size() <= 40 ? cell : absl::StrCat(cell.substr(0, 40), "...");
 }
@@ -73,6 +89,15 @@ std::optional<CellType> TakeTypeOfHeading(std::string& heading) {
   heading.resize(colon);
   if (heading.starts_with('\'')) heading.erase(0, 1);
   return type;
+}
+
+std::optional<CellType> TakeTypeInBrackets(std::string& heading) {
+  const size_t open = heading.rfind(" (");
+  if (open == std::string::npos || open == 0 || !heading.ends_with(')')) return std::nullopt;
+  const std::string word = heading.substr(open + 2, heading.size() - open - 3);
+  if (std::ranges::count(kDynamoDbTypes, word) == 0) return std::nullopt;
+  heading.resize(open);
+  return TypeOfWord(word).value_or(CellType::kJson);
 }
 
 bool LooksLikeValue(std::string_view cell) {
@@ -177,7 +202,7 @@ void ColumnGuess::See(std::string_view cell, uint64_t line) {
   all_comma_ = all_comma_ && with_comma;
   if (unclear_.empty() && point && comma && *point != *comma) unclear_ = std::string(cell);
   const bool number = with_point || with_comma;
-  Seen& first = number ? number_ : point || comma ? id_ : other_;
+  Seen& first = number ? number_ : point || comma || IsTextFormula(cell) ? id_ : other_;
   if (first.line == 0) first = {Short(std::string(cell)), line};
   if (number) ++numbers_;
   if (!point && !comma) ++others_;
@@ -247,7 +272,13 @@ absl::StatusOr<Value> ReadCell(const Column& column, std::string cell, JsonParse
     if (std::optional<Value> typed = ValueOfTypedCell(cell, parser)) return *std::move(typed);
     if (column.dynamodb && cell == "{}") return Value::Map({});
     if (column.dynamodb && cell == "[]") return Value::List({});
+    if (IsTypedInPython(cell)) {
+      return wrong(absl::StrCat("DynamoDB's JSON as Python prints it. Write the cells with ",
+                                "json.dumps, or keep them as strings with ",
+                                TypesOption(column.name, CellType::kText)));
+    }
   }
+  if (!column.escaped && IsTextFormula(cell)) cell = cell.substr(2, cell.size() - 3);
   const bool quoted = column.escaped && cell.starts_with('\'');
   if (quoted) cell.erase(0, 1);
   switch (column.type) {

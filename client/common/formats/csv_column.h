@@ -28,6 +28,8 @@ enum class Decimal { kUnknown, kPoint, kComma };
 std::string WordOf(CellType type);  // As in a heading.
 // Cuts the type and the apostrophe off a heading, if it has a type.
 std::optional<CellType> TakeTypeOfHeading(std::string& heading);
+// Likewise for "price (N)", as the earlier console of AWS writes it. Maps, lists and sets are JSON.
+std::optional<CellType> TakeTypeInBrackets(std::string& heading);
 // Whether a cell could be taken for something else than a string. It errs towards true.
 bool LooksLikeValue(std::string_view cell);
 // The option that gives a column this type, quoted for the shell.

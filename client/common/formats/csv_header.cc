@@ -23,6 +23,7 @@ enum class Naming { kNot, kAlike, kExactly };
 struct TopRow {
   std::vector<std::string> names;
   std::vector<std::optional<CellType>> types;
+  bool bracketed = false;
   CsvStyle style;
   Naming naming = Naming::kNot;
   size_t width = 0;  // Cells that are not empty.
@@ -47,11 +48,15 @@ TopRow CutTopRow(std::string_view text, size_t begin, char separator, const api:
       .style = {separator, plain.cells != spaced.cells}, .begin = begin, .end = begin + spaced.end};
   const std::string& partition = table.partition_key().name();
   const std::string& sort = table.sort_key().name();
+  row.bracketed = std::ranges::any_of(spaced.cells, [&](std::string cell) {
+    return TakeTypeInBrackets(cell) && cell == partition;
+  });
+  const auto take_type = row.bracketed ? TakeTypeInBrackets : TakeTypeOfHeading;
   for (const std::string& cell : spaced.cells) {
     std::string& name = row.names.emplace_back(absl::StripAsciiWhitespace(cell));
     if (name != cell) row.style.spaces = true;
     if (!name.empty()) ++row.width;
-    row.types.push_back(name == partition || name == sort ? std::nullopt : TakeTypeOfHeading(name));
+    row.types.push_back(name == partition || name == sort ? std::nullopt : take_type(name));
   }
   row.naming = std::min(NamingOf(row.names, partition, sort), NamingOf(row.names, sort, partition));
   return row;
@@ -152,7 +157,8 @@ absl::StatusOr<CsvHeader> TakeHeader(Input& input, const api::Table& table) {
         "line ", input.line(), " is the header, but the lines above it look like items. Move the ",
         "header to the top. If they are titles, pipe the file through: tail -n +", input.line()));
   }
-  CsvHeader header{row->names, row->types, row->style, input.line(), row != rows.data()};
+  CsvHeader header{row->names,   row->types,     row->style,
+                   input.line(), row->bracketed, row != rows.data()};
   input.Take(row->end - row->begin);
   return header;
 }

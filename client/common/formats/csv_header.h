@@ -24,6 +24,7 @@ struct CsvHeader {
   std::vector<std::optional<CellType>> types;  // Those that followed the names.
   CsvStyle style;
   uint64_t line = 1;
+  bool bracketed = false;  // Its types are those of TakeTypeInBrackets.
   bool after_titles = false;
 };
 

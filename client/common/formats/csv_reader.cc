@@ -116,10 +116,12 @@ std::optional<Record> CsvReader::Next() {
       const bool structure = IsStructure(row.cells, record.line);
       if (structure && rows_left_out_++ == 0) first_line_left_out_ = record.line;
       if (structure || IsEmpty(row.cells)) {
+        after_gap_ = !structure;
         input_.Take(row.end);
         continue;
       }
       record.item = ItemOf(std::move(row.cells));
+      after_gap_ = after_gap_ && !record.item.ok();
       if (!record.item.ok())
         record.cells = CellsOf(CutRow(input_.rest(), style_, /*last=*/true).cells);
     }
@@ -139,6 +141,7 @@ std::string CsvReader::Remark() const {
 
 bool CsvReader::IsStructure(const std::vector<std::string>& cells, uint64_t line) const {
   if (cells.size() == 1 && IsCountOfRows(cells[0])) return true;
+  if (cells.size() == 1 && style_.separator == '|' && IsBorder(cells[0])) return true;
   // Elsewhere, a lone dash is a usual cell of data.
   const bool markdown = style_.separator == '|' && std::ranges::all_of(cells, [](const auto& cell) {
                           return WithoutBlanks(cell).find_first_not_of("-:") == std::string::npos;
@@ -161,7 +164,7 @@ absl::Status CsvReader::CheckNoOtherHeader(const std::vector<std::string>& cells
   };
   if (!IsHeadingOf(cells[place], headings_[place]) &&
       !(cells.size() > 1 && std::ranges::equal(cells, headings_, same_but_case)) &&
-      !(cells.size() == 2 && cells[0] == "sep=" && cells[1].empty()) &&
+      !(cells.size() == 2 && cells[0] == "sep=" && cells[1].empty() && !key->escaped) &&
       !(std::ranges::all_of(cells, is_heading) && std::ranges::any_of(cells, [&](const auto& cell) {
           return IsHeadingOf(cell, headings_[place]);
         }))) {
@@ -171,6 +174,20 @@ absl::Status CsvReader::CheckNoOtherHeader(const std::vector<std::string>& cells
       absl::StrCat("this row looks like another header. Give each file to import by its name. If "
                    "the row is an item, add ",
                    TypesOption(key->name, key->type)));
+}
+
+// A report's footers and subheadings have only their first cell, or a label in it.
+absl::Status CsvReader::CheckNoFooter(const std::vector<std::string>& cells) const {
+  const Column& first = columns_.front();
+  const bool alone = columns_.size() > 1 &&
+                     std::ranges::all_of(cells.begin() + 1, cells.end(), &std::string::empty);
+  if (!(alone || cells[0].ends_with(':')) || first.told || first.escaped ||
+      first.type != CellType::kText || !(after_gap_ || BeginsLikeFooter(cells[0]))) {
+    return absl::OkStatus();
+  }
+  return absl::InvalidArgumentError(absl::StrCat(
+      "this row looks like a footer or a title. Remove the line. If it is an item, add ",
+      TypesOption(first.name, first.type)));
 }
 
 void CsvReader::GuessByFirstCell(Column& column, std::string_view cell) {
@@ -190,6 +207,7 @@ absl::StatusOr<model::Item> CsvReader::ItemOf(std::vector<std::string> cells) {
     return absl::InvalidArgumentError(
         absl::StrCat("the row has ", cells.size(), " cells, and the header ", columns_.size()));
   }
+  if (absl::Status footer = CheckNoFooter(cells); !footer.ok()) return footer;
   std::vector<model::AttributeMap::Entry> attributes;
   for (size_t i = 0; i < cells.size(); ++i) {
     const bool named = i < columns_.size() && !columns_[i].name.empty();
@@ -198,7 +216,7 @@ absl::StatusOr<model::Item> CsvReader::ItemOf(std::vector<std::string> cells) {
     if (!named || (columns_[i].type != CellType::kText && columns_[i].type != CellType::kAny)) {
       cells[i] = std::string(WithoutBlanks(cells[i]));
     }
-    if (cells[i].empty() || (!named && i == 0 && IsRowNumber(cells[i]))) continue;
+    if (cells[i].empty() || (i < number_columns_ && IsRowNumber(cells[i]))) continue;
     if (!named) {
       return absl::InvalidArgumentError(
           absl::StrCat("\"", cells[i], "\" is in column ", i + 1,
@@ -258,14 +276,20 @@ absl::Status CsvReader::NameColumns(const CsvHeader& header) {
     if (!name.empty() && !seen.insert(name).second) {
       return absl::InvalidArgumentError(absl::StrCat("two columns are named \"", name, "\""));
     }
-    const bool typed = header.types[columns_.size()].has_value();
-    columns_.push_back({.name = name, .escaped = typed, .decodes = !typed});
+    const std::optional<CellType>& type = header.types[columns_.size()];
+    const bool nested = header.bracketed && type == CellType::kJson;
+    columns_.push_back({.name = name,
+                        .escaped = type && !header.bracketed,
+                        .decodes = !type || nested,
+                        .dynamodb = nested});
   }
-  // A data frame's row numbers have this name once the file was read and saved again.
-  if (std::string& first = columns_[0].name; first == "Unnamed: 0" && !header.types[0] &&
-                                             first != table_.partition_key().name() &&
-                                             first != table_.sort_key().name()) {
-    first.clear();
+  // A data frame's row numbers have such a name each time that the file was read and saved again.
+  for (Column& column : columns_) {
+    const bool numbers = column.name.starts_with("Unnamed: 0") && !column.escaped &&
+                         !model::KeySchema(table_).Has(column.name);
+    if (!numbers && !column.name.empty()) break;
+    column.name.clear();
+    ++number_columns_;
   }
   while (columns_.back().name.empty()) columns_.pop_back();  // Separators at the end of each row.
   return absl::OkStatus();

@@ -28,7 +28,8 @@ class CsvReader : public Reader {
   std::string About() const override { return about_; }
   std::vector<std::string> Notes() const override { return notes_; }
   std::string Remark() const override;
-  bool tabular() const override { return true; }
+  // A type in the first heading says that the file was written for an import.
+  bool tabular() const override { return columns_.empty() || !columns_[0].escaped; }
 
  private:
   absl::Status Prepare();
@@ -46,6 +47,7 @@ class CsvReader : public Reader {
 
   bool IsStructure(const std::vector<std::string>& cells, uint64_t line) const;
   absl::Status CheckNoOtherHeader(const std::vector<std::string>& cells) const;
+  absl::Status CheckNoFooter(const std::vector<std::string>& cells) const;
   void GuessByFirstCell(Column& column, std::string_view cell);
   absl::StatusOr<model::Item> ItemOf(std::vector<std::string> cells);
   model::Item CellsOf(const std::vector<std::string>& cells);
@@ -64,8 +66,10 @@ class CsvReader : public Reader {
   std::vector<std::string> notes_;
   uint64_t wrong_line_ = 1;  // The line of an error that Prepare() finds.
   uint64_t header_line_ = 1;
+  size_t number_columns_ = 0;  // The first columns, which have no names.
   uint64_t rows_left_out_ = 0;
   uint64_t first_line_left_out_ = 0;
+  bool after_gap_ = false;  // No item has followed the last empty row.
   bool begun_ = false;
   bool ended_ = false;
 };

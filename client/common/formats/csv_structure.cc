@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "absl/strings/match.h"
 #include "client/common/formats/csv_column.h"
 #include "client/common/formats/spelling.h"
 
@@ -16,7 +17,7 @@ bool IsHeadingOf(std::string_view cell, const std::string& name) {
   if (cell == name) return true;
   if (!cell.starts_with(name)) return false;
   std::string heading(cell);
-  return TakeTypeOfHeading(heading) && heading == name;
+  return (TakeTypeOfHeading(heading) || TakeTypeInBrackets(heading)) && heading == name;
 }
 
 bool RepeatsHeader(const std::vector<std::string>& cells, const std::vector<std::string>& names) {
@@ -40,9 +41,25 @@ bool IsRule(const std::vector<std::string>& cells) {
          });
 }
 
+bool IsBorder(std::string_view cell) {
+  return cell.starts_with("+-") && cell.ends_with("-+") && IsRuleCell(cell);
+}
+
+bool BeginsLikeFooter(std::string_view cell) {
+  constexpr const char* kBeginnings[] = {"generated ", "exported ", "printed ",   "downloaded ",
+                                         "created on", "report ",   "copyright ", "source: "};
+  return std::ranges::any_of(kBeginnings, [&](const char* beginning) {
+    return absl::StartsWithIgnoreCase(std::string(cell), beginning);
+  });
+}
+
 bool IsCountOfRows(std::string_view cell) {
   cell = WithoutBlanks(cell);
   const size_t blank = cell.find(' ');
+  if (blank != cell.npos && IsRowNumber(cell.substr(0, blank))) {  // As MySQL prints it.
+    return cell.substr(blank).starts_with(" rows in set") ||
+           cell.substr(blank).starts_with(" row in set");
+  }
   if (!cell.starts_with('(') || blank == cell.npos || !IsRowNumber(cell.substr(1, blank - 1)))
     return false;
   const std::string_view rest = cell.substr(blank + 1);

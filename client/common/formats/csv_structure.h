@@ -16,7 +16,9 @@ bool RepeatsHeader(const std::vector<std::string>& cells, const std::vector<std:
 
 bool IsRuleCell(std::string_view cell);  // "---", ":--:" or "----+---".
 bool IsRule(const std::vector<std::string>& cells);
-bool IsCountOfRows(std::string_view cell);  // "(3 rows)" or "(1 row affected)".
+bool IsBorder(std::string_view cell);          // +----+---+
+bool BeginsLikeFooter(std::string_view cell);  // Generated on Monday
+bool IsCountOfRows(std::string_view cell);     // "(3 rows)" or "(1 row affected)".
 bool IsRowNumber(std::string_view cell);
 
 }  // namespace fastpath::client::formats

@@ -87,10 +87,14 @@ void CsvWriter::See(const std::string& name, const model::Value& value) {
   if (!value.is(model::Type::kString)) return;
   seen.escaped |= NeedsApostrophe(value.text()) || IsHeadingOf(value.text(), name);
   seen.ambiguous |= LooksLikeValue(value.text());
+  if (name != table_.partition_key().name()) return;
+  seen.ambiguous |= BeginsLikeFooter(value.text()) || value.text() == "sep=" ||
+                    TotalLabelOf(value.text()) != TotalLabel::kNone;
 }
 
 bool CsvWriter::NeedsType(const std::string& name, const Seen& seen) const {
-  if (std::string cut = name; seen.escaped || NameNeedsApostrophe(name) || TakeTypeOfHeading(cut))
+  if (std::string cut = name; seen.escaped || NameNeedsApostrophe(name) || TakeTypeOfHeading(cut) ||
+                              (TakeTypeInBrackets(cut) && cut == table_.partition_key().name()))
     return true;
   if (seen.types.empty()) return false;
   const CellType type = seen.type();

@@ -65,6 +65,7 @@ bool IsComment(std::string_view text) { return text.starts_with('#') || text.sta
 
 TotalLabel TotalLabelOf(std::string_view cell) {
   if (cell.size() > kLabelLimitBytes || !model::IsUtf8(cell)) return TotalLabel::kNone;
+  if (cell == "All") return TotalLabel::kWhole;  // The margin of a data frame's pivot table.
   const std::vector<std::string> words =
       absl::StrSplit(std::string(cell), absl::ByAnyChar(" :.*=()"), absl::SkipEmpty());
   const auto is_total = [](std::string_view word) {

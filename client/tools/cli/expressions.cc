@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/tools/cli/assignment.h"
 #include "client/tools/cli/surprises.h"
@@ -213,7 +214,8 @@ std::optional<KeyCondition> ParseRead(const Context& context, const api::Table& 
   expressions.projection = BuildProjection(arguments, *placeholders);
   const absl::Status status = key.ok() ? Check(expressions, *placeholders) : key.status();
   if (status.ok()) return *std::move(key);
-  PrintError(std::string(status.message()));
+  const bool of_key = absl::StrContains(status.message(), "Primary key attribute");
+  PrintError(absl::StrCat(status.message(), of_key ? ". --where can test a key" : ""));
   return std::nullopt;
 }
 

@@ -84,8 +84,32 @@ class Files(Shop):
             self.remedy(text, "this row looks like another header")
 
     def test_short_rules_and_renamed_row_numbers_are_no_data(self):
-        for text in ("| id | v |\n|-|:-|\n| a | x |\n", "Unnamed: 0,id,v\n0,a,x\n"):
+        for text in ("| id | v |\n|-|:-|\n| a | x |\n", "Unnamed: 0,id,v\n0,a,x\n", ",Unnamed: 0,id,v\n0,0,a,x\n"):
             self.check(text, [{"id": "a", "v": "x"}])
+
+    def test_footers_are_refused(self):
+        for footer, gap in (("Generated on 2027-01-09", ""), ("Confidential", "\n"), ("Page 1", ",\n")):
+            text = f"id,n\na,1\n{gap}{footer},\n"
+            self.check(text, [{"id": footer}, A], self.remedy(text, "--types id:S"))
+        self.check("id,n\n\na,1\nc,\n", [A, {"id": "c"}])
+        self.remedy("id,v\na,x\n,\nMade by:,Ann\n", "looks like a footer")
+
+    def test_an_export_has_no_footers_and_no_totals(self):
+        for item in ({"id": "Report 2026"}, {"id": "sep="}, {"id": "TOTAL", "n": 1}, {"id": "id (S)"}):
+            self.do("import T", text=json.dumps([A, item]))
+            text = self.do("item scan T --format csv")
+            self.do("item delete T --where TRUE --yes")
+            self.check(text, sorted([A, item], key=lambda each: each["id"]))
+
+    def test_cells_and_headings_of_other_tools(self):
+        self.check('id,zip\n="007",="01"\n"=""8""",5\n', [{"id": "007", "zip": "01"}, {"id": "8", "zip": "5"}])
+        self.check('id,v:S\na,="01"\n', [{"id": "a", "v": '="01"'}])
+        header = "id (S),n (N),v (S),m (M)\n"
+        self.check(f"{header}a,1,'90s,{quoted({'k': {'N': '7'}})}\n{header}", [A | {"v": "'90s", "m": {"k": 7}}])
+        self.check("id,force (N)\na,1\n", [{"id": "a", "force (N)": 1}])
+        self.check("+----+---+\n| id | n |\n+----+---+\n| a  | 1 |\n| b  | 2 |\n+----+---+\n2 rows in set (0.00 sec)\n", [A, B])
+        text = "id,v\na,{'S': 'x'}\n"
+        self.check(text, [{"id": "a", "v": "{'S': 'x'}"}], self.remedy(text, "--types v:S"))
 
     def test_reads_of_nothing_succeed(self):
         self.assertEqual(self.do("item batch-get", text=""), "")

@@ -180,7 +180,11 @@ class Import {
   // A row that has the sums so far waits until it is known whether it is the last.
   void Take(formats::Record record, TotalsWatch* totals) {
     using enum TotalsWatch::Kind;
+    const auto subtotal = totals != nullptr ? totals->SubtotalledColumn() : std::nullopt;
     const TotalsWatch::Kind kind = totals != nullptr ? totals->See(record) : kFootnote;
+    if (kind == kCounted && totals->AtLabelledFirstRow())
+      return first_.push_back(std::move(record));
+    if (subtotal && kind == kCounted) SettleTotals(subtotal);
     if (kind == kSummary && !held_.empty() && held_.size() <= kFootnoteRowsLimit)
       summary_lines_.insert(record.line);
     if (kind == kCounted || held_.size() > kFootnoteRowsLimit) ImportHeld();
@@ -189,7 +193,7 @@ class Import {
     if (!waits) ImportHeld();
   }
 
-  void SettleTotals(const TotalsWatch& totals) {
+  void SettleTotals(const std::optional<std::string>& column, const char* side = "above") {
     if (held_.empty()) return;
     const uint64_t line = held_.front().line;
     held_.erase(held_.begin());
@@ -201,13 +205,10 @@ class Import {
         importer_.Remark(absl::StrCat("line ", summary, " is a summary too, and is left out"));
     } else {
       importer_.Fail(
-          line, absl::StrCat("this row seems only to total the rows above: its \"",
-                             totals.TotalledColumn().value_or(""),
+          line, absl::StrCat("this row seems only to total the rows ", side, ": its \"",
+                             column.value_or(""),
                              "\" is their sum. It was not imported. Add --totals skip, or --totals "
-                             "keep if it is an item",
-                             totals.has_subtotals()
-                                 ? ". Rows of subtotals above it count as items, so remove those"
-                                 : ""));
+                             "keep if it is an item"));
     }
     ImportHeld();
   }
@@ -244,7 +245,11 @@ class Import {
       importer_.ShowProgress(bytes_ + FileBytesOfRecords(**input, text_bytes));
     }
     bytes_ += (*input)->bytes_read();
-    if (!importer_.stopping()) SettleTotals(totals);
+    if (!importer_.stopping()) SettleTotals(totals.TotalledColumn());
+    held_ = std::exchange(first_, {});
+    if (const auto column = totals.ColumnTotalledFirst(); column && !importer_.stopping())
+      SettleTotals(column, "below");
+    ImportHeld();
     if (importer_.stopping()) return;
     importer_.Remark(reader->Remark());
     const absl::Status whole = backup::CheckItemCount(file.items, records);
@@ -257,8 +262,9 @@ class Import {
   const api::Table& table_;
   const ImportFiles files_;
   Importer importer_;
-  std::vector<formats::Record> held_;  // A row that may be the totals, and those after it.
-  std::set<uint64_t> summary_lines_;   // Those of them that go with the totals.
+  std::vector<formats::Record> held_;   // A row that may be the totals, and those after it.
+  std::set<uint64_t> summary_lines_;    // Those of them that go with the totals.
+  std::vector<formats::Record> first_;  // A first row that may total the rest waits for the end.
   bool warned_of_repeat_ = false;
   std::vector<size_t> key_hashes_ = std::vector<size_t>(kRememberedKeys);
   std::string about_;   // Describes the format that was recognised last.

@@ -22,6 +22,7 @@ using model::Value;
 constexpr size_t kSummedColumnsLimit = 256;
 constexpr size_t kSummedNameLimitBytes = 255;
 constexpr size_t kAmountLimitBytes = 40;
+constexpr size_t kNamesLimit = 16;
 // A sum may differ by the rounding of its terms, but at most by this share.
 constexpr double kLabelledSlack = 0.02;
 constexpr double kUnlabelledSlack = 0.0005;
@@ -74,9 +75,12 @@ std::optional<TotalsWatch::Amount> AmountOf(const Value& value) {
 
 TotalsWatch::Kind TotalsWatch::See(const formats::Record& record) {
   Row row = RowOf(record);
+  if (++records_ == 1 && row.only_says_total) first_ = row;
   if (row.amounts.empty()) return Kind::kFootnote;
   if (row.says_summary && (last_.says_total || last_.lacks_key) && TotalledColumn())
     return Kind::kSummary;
+  names_before_ = last_.names;
+  place_of_last_ = records_;
   AddUp(std::exchange(last_, std::move(row)));
   return Kind::kCounted;
 }
@@ -95,6 +99,8 @@ TotalsWatch::Row TotalsWatch::RowOf(const formats::Record& record) const {
     row.says_total = row.says_total || label != formats::TotalLabel::kNone;
     row.only_says_total = row.only_says_total || label == formats::TotalLabel::kWhole;
     row.says_summary = row.says_summary || (text && IsSummaryLabel(value.text()));
+    if (text && value.text().size() <= kAmountLimitBytes && row.names.size() < kNamesLimit)
+      row.names.push_back(value.text());
     if (keys.Has(name)) {
       ++key_cells;
     } else if (const std::optional<Amount> amount = AmountOf(value); !amount) {
@@ -122,6 +128,13 @@ void TotalsWatch::AddUp(const Row& row) {
     sum.magnitude += std::abs(amount.value);
     sum.unit = std::min(sum.unit, amount.unit);
     ++sum.terms;
+    sum.section += amount.value;
+    ++sum.section_terms;
+  }
+  if (!row.says_total) return;
+  for (auto& [name, sum] : sums_) {
+    sum.section = 0;
+    sum.section_terms = 0;
   }
 }
 
@@ -138,13 +151,48 @@ bool TotalsWatch::IsSum(const std::string& column, uint64_t least_terms, double 
          (sum.subtotals != 0 && std::abs(sum.all - sum.subtotals - total.value) <= allowed);
 }
 
+std::optional<std::string> TotalsWatch::SubtotalledColumn() const {
+  if (!last_.says_total) return std::nullopt;
+  // One row proves little, unless the label names its group, or is nothing but a label.
+  const bool names_group = std::ranges::any_of(last_.names, [&](const std::string& label) {
+    return formats::TotalLabelOf(label) == formats::TotalLabel::kPart &&
+           std::ranges::any_of(names_before_, [&](const std::string& group) {
+             return label.starts_with(group + " ") || label.ends_with(" " + group);
+           });
+  });
+  const uint64_t least_terms = names_group || last_.only_says_total ? 1 : 2;
+  for (const auto& [name, amount] : last_.amounts) {
+    const auto sum = sums_.find(name);
+    if (sum != sums_.end() && sum->second.section_terms >= least_terms &&
+        std::abs(sum->second.section - amount.value) < amount.unit / 2) {
+      return name;
+    }
+  }
+  return std::nullopt;
+}
+
+std::optional<std::string> TotalsWatch::ColumnTotalledFirst() const {
+  for (const auto& [name, amount] : first_.amounts) {
+    const auto sum = sums_.find(name);
+    const auto last = last_.amounts.find(name);
+    if (sum == sums_.end() || sum->second.terms < 2) continue;
+    const bool counts = last != last_.amounts.end() && !last_.says_total;
+    const double rest = sum->second.all - sum->second.subtotals + (counts ? last->second.value : 0);
+    if (std::abs(rest - amount.value) < amount.unit / 2) return name;
+  }
+  return std::nullopt;
+}
+
 // With a label or without a key, one sum is enough: other columns may have means. Any other row
 // must consist of sums. A word that most rows have is no label.
 std::optional<std::string> TotalsWatch::TotalledColumn() const {
+  if (std::optional<std::string> column = SubtotalledColumn()) return column;
   const bool labelled = last_.says_total && 2 * rows_that_say_total_ <= rows_;
   if (labelled || last_.lacks_key) {
     for (const auto& [name, amount] : last_.amounts) {
       if (IsSum(name, last_.only_says_total ? 1 : 2, kLabelledSlack)) return name;
+      const bool counts_rows = amount.value == static_cast<double>(place_of_last_ - 1);
+      if (last_.only_says_total && place_of_last_ > 2 && counts_rows) return name;
     }
     return std::nullopt;
   }

@@ -1,5 +1,5 @@
-// Notices a last row that only totals the rows above it, as in many spreadsheets. It keeps one row
-// and a sum for each column, whatever the size of the file. Not thread-safe.
+// Notices a last row that only totals the rows above it, and subtotals, as in many spreadsheets. It
+// keeps one row and two sums for each column, whatever the size of the file. Not thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -24,7 +24,13 @@ class TotalsWatch {
   Kind See(const formats::Record& record);  // Takes each record of one file, also the wrong ones.
   // A column whose sum the last row so far has, if that row is such a total.
   std::optional<std::string> TotalledColumn() const;
-  bool has_subtotals() const { return rows_that_say_total_ > 0; }
+  // Likewise if it is labelled as a total, and has the sum of the rows since the previous label.
+  // Such a row is no item wherever it stands.
+  std::optional<std::string> SubtotalledColumn() const;
+
+  // These two are for a first row that is labelled as a total, as SQL's ROLLUP may place it.
+  bool AtLabelledFirstRow() const { return records_ == 1 && last_.only_says_total; }
+  std::optional<std::string> ColumnTotalledFirst() const;
 
   struct Amount {
     double value = 0;
@@ -35,7 +41,8 @@ class TotalsWatch {
  private:
   struct Row {
     std::map<std::string, Amount> amounts;
-    size_t texts = 0;  // Cells that are neither keys nor amounts.
+    size_t texts = 0;                // Cells that are neither keys nor amounts.
+    std::vector<std::string> names;  // Its first short texts, such as "Bonn" or "Bonn Total".
     bool says_total = false;
     bool only_says_total = false;
     bool says_summary = false;
@@ -47,6 +54,8 @@ class TotalsWatch {
     double magnitude = 0;  // The sum without signs.
     double unit = 1;       // The finest of the amounts.
     uint64_t terms = 0;    // Amounts other than 0.
+    double section = 0;    // The part of `all` since the last row that says "total".
+    uint64_t section_terms = 0;
   };
 
   Row RowOf(const formats::Record& record) const;
@@ -59,6 +68,10 @@ class TotalsWatch {
   std::map<std::string, Sum> sums_;
   uint64_t rows_ = 0;
   uint64_t rows_that_say_total_ = 0;
+  uint64_t records_ = 0;                   // With the last row, and with those that have no amount.
+  std::vector<std::string> names_before_;  // Those of the row before the last.
+  uint64_t place_of_last_ = 0;
+  Row first_;  // If it is labelled as a total.
   size_t fewest_texts_ = SIZE_MAX;
 };
 

@@ -9,7 +9,10 @@ const BLANKS = /^[ \t\r\n\u00a0\u200b\ufeff]+|[ \t\r\n\u00a0\u200b\ufeff]+$/g;
 // A spreadsheet would run the first two as formulas.
 const NEEDS_APOSTROPHE = /^[\s\u200b]*[=+\-@\uff1d\uff0b\uff0d\uff20]|^[\t\r']|^\s*$/;
 // The command line's import would leave out such a row.
-const LIKE_A_RULE_OR_COUNT = /^([-+:]*--[-+:]*|\(\d+ rows?( affected)?\))$/;
+const LIKE_A_RULE_OR_COUNT = /^([-+:]*--[-+:]*|\(\d+ rows?( affected)?\)|\d+ rows? in set.*)$/s;
+// It would refuse a row with such a key, unless the heading has a type.
+const LIKE_A_FOOTER = /^(generated |exported |printed |downloaded |created on|report |copyright |source: |sep=$|all$)|total|\bsums?\b/i;
+const BRACKETED_HEADING = /^(.+) \((S|N|B|BOOL|NULL|M|L|SS|NS|BS)\)$/s;
 const LIKE_A_VALUE = /^([{["]|<<|b64")|^(null|[Tt][Rr][Uu][Ee]|[Ff][Aa][Ll][Ss][Ee]|[+-]?[\d.,]+([eE][+-]?\d+)?)$/;
 const TYPED_HEADING = /^'?(.+):(S|N|B|BOOL|JSON|ANY)$/s;
 const TYPED_FORMS = { S: ["S", "N", "B"], BOOL: ["BOOL", "NULL"], L: ["L", "SS", "NS", "BS"], M: ["M"] };
@@ -65,12 +68,12 @@ export function columnOf(heading, keyNames) {
 /** @param {string} cell @param {string} name @returns {boolean} */
 export function isHeadingOf(cell, name) {
   const text = cell.replace(BLANKS, "").replace(/^"(.*)"$/s, "$1");
-  return text === name || TYPED_HEADING.exec(text)?.[1] === name;
+  return text === name || [TYPED_HEADING, BRACKETED_HEADING].some((form) => form.exec(text)?.[1] === name);
 }
 
 // The heading has a type only if a reader would otherwise guess wrongly. That reader's table may have other keys.
 /** @param {string} name @param {object[]} values @param {object} table @returns {{ heading: string, cell: (value: object) => string }} */
-function csvColumn(name, values, { expiry, described }) {
+function csvColumn(name, values, { expiry, described, keyNames }) {
   const expected = name === expiry.name ? "N" : described.AttributeDefinitions.find((key) => key.AttributeName === name)?.AttributeType;
   const types = new Set(values.map(typeOf).map((each) => ["S", "N", "B", "BOOL"].includes(each) ? each : "JSON"));
   const type = types.size <= 1 ? [...types][0] ?? expected : types.has("S") ? "ANY" : "JSON";
@@ -78,7 +81,7 @@ function csvColumn(name, values, { expiry, described }) {
   const escapes = (text) => text !== undefined && (NEEDS_APOSTROPHE.test(text) || isHeadingOf(text, name) ||
     LIKE_A_RULE_OR_COUNT.test(text.replace(BLANKS, "")) || type === "ANY" && looksLikeValue(text));
   const guessable = (expected ?? type) === type &&
-    (type === "S" ? !values.some(({ S }) => looksLikeValue(S)) : ["N", "BOOL"].includes(type));
+    (type === "S" ? !values.some(({ S }) => looksLikeValue(S) || name === keyNames[0] && LIKE_A_FOOTER.test(S)) : ["N", "BOOL"].includes(type));
   const oddName = NEEDS_APOSTROPHE.test(name) || /^[\s\u200b{[]|[\s\u200b]$/.test(name);
   const bare = guessable && !oddName && !TYPED_HEADING.test(name) && !values.map(textOf).some(escapes);
   const cell = (value) => escapes(textOf(value)) ? `'${textOf(value)}` : textOf(value) ?? markedJson(value);
