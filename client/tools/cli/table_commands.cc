@@ -173,7 +173,7 @@ struct UpdateArguments {
 Exit MakeChanges(Context& context, const std::vector<SettingChange>& changes) {
   for (const SettingChange& change : changes) {
     Result<api::Table> table = context.client().UpdateTable(change.request).Wait();
-    if (table.ok()) {
+    if (table.ok() && table->state() != api::DELETING) {
       table = context.client().WaitUntilActive(change.request.name()).Wait();
       if (!table.ok()) table = Failure{Outcome::kUnknown, table.code(), table.message()};
     }

@@ -172,6 +172,18 @@ TEST_F(ArchiveFaults, ADeletionOutlastsAnOutageOfTheStore) {
   EXPECT_EQ(ItemsAt(Latest()).value(), last);
 }
 
+TEST_F(ArchiveFaults, WritesDuringTheOutageOfADeletionAreArchived) {
+  Start();
+  FailFrom(0);
+  DeleteTheTable();
+  StepFor(60 * kSecond);
+  Churn();
+  const ItemsByKey last = site.ItemsOf(kTable);
+  Heal();
+  EXPECT_TRUE(absl::IsNotFound(StepToTheEnd()));
+  EXPECT_EQ(ItemsAt(Latest()).value(), last);
+}
+
 TEST_F(ArchiveFaults, AnOperatorEndsADeletionsWaitAndTheArchiveSaysSo) {
   Start();
   Churn();

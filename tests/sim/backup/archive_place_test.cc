@@ -149,6 +149,18 @@ TEST_F(ArchivePlace, ANodeWithAnotherFolderOrACopyIsNamed) {
   EXPECT_THAT(lacking().value(), ElementsAre(kTable));
 }
 
+TEST_F(ArchivePlace, AnArchiveWhoseJournalWentWhileItWasAwayEndsWhenItReturns) {
+  StartWithPast();
+  Unmount();
+  archiver.reset();
+  GiveUpLastWrites();
+  backup::Keeper leader(site, folder, options);
+  RunKeepers({&leader}, 10);
+  Mount();
+  RunKeepers({&leader}, 70);
+  EXPECT_NE(Read().ended_s, 0u);
+}
+
 TEST_F(ArchivePlace, OlderDisksBeginANewArchiveAndLeaveTheOldOne) {
   StartWithPast();
   SaveDisks();

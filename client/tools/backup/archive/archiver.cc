@@ -48,6 +48,7 @@ class Archiver::Impl {
     if (status.ok() && follower_) status = Follow();
     if (!absl::IsCancelled(status) && !ended() && BaseIsDue()) status.Update(TakeBase());
     if (absl::IsCancelled(status)) end_.Update(status);
+    if (unsaved_) last_s_ = 0;  // The table takes writes for as long as the folder is away.
     if (!ended() && deleting_ && !unsaved_) status.Update(ArchiveLastWrites(status));
     end_.Update(tenure_.status());
     const bool stuck = !follower_ || !follower_->following() || unsaved_;

@@ -102,7 +102,10 @@ void Keeper::Lead() {
   if (placed && leading_.sweeping.due != 0) {
     Do(leading_.renewing, 24 * kHourly_us, [&] { return RenewFiles(); });
   }
-  Do(leading_.sweeping, kHourly_us, [&] { return Sweep(); });
+  // Without archived tables nothing watches the marker, but an archive may still await its end.
+  const bool away = placed && cluster_.Monotonic() >= leading_.sweeping.due &&
+                    !CheckMarker(folder_, view_.place).ok();
+  Do(leading_.sweeping, away ? look_every() : kHourly_us, [&] { return Sweep(); });
   if (leading_.damaged.empty()) return;
   leading_.sweeping.due = std::min(
       leading_.sweeping.due, cluster_.Monotonic() + kLooksBetweenSweepsOfDamage * look_every());
