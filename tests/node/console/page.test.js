@@ -261,7 +261,10 @@ const steps = {
     await picture("groups");
     await follow("Overview");
     await sees("[aria-label=Nodes] tr", /^3no answer.*–––$/); // Its lag, uptime and version.
+    await follow("Tables");
+    await sees(".badge", /^active$/);
     process.kill(SECOND, "SIGKILL");
+    await sees(".badge", "was active");
     await follow("Overview");
     await sees("[aria-label=Cluster]", "18 groups cannot take writes");
     await picture("unavailable");

@@ -249,6 +249,15 @@ $("draft").addEventListener("input", () => opened().draft.type($("draft").value)
 $("title").addEventListener("input", typeTitle);
 $("title").addEventListener("change", rename);
 $("title").addEventListener("blur", rename);
+// Such a click starts nothing. This listener comes first, so it sees the state before the click.
+for (const name of ["publish", "snapshot"]) {
+  $(name).addEventListener("click", () => {
+    const { proposal, draft, busy } = opened();
+    if (!busy.has(name) || busy.get(name) === draft.text) return;
+    keep(`"${proposal.title}" at your next click on ${$(name).textContent}`, draft.text);
+    notify(`Your earlier click on ${$(name).textContent} still waits. The text of this click is kept on this page.`);
+  });
+}
 onClick($("publish"), () => publish(opened()));
 onClick($("snapshot"), () => takeSnapshot(opened()));
 onClick($("delete"), () => remove(opened()));

@@ -3,7 +3,7 @@ import { call, nowMs } from "./api.js";
 import { windowOf } from "./backups.js";
 import { capacityRow } from "./capacity.js";
 import { ask, askByName } from "./dialog.js";
-import { badge, button, card, el, facts, markFocus, table } from "./dom.js";
+import { badge, button, card, el, facts, markFocus, table, update } from "./dom.js";
 import { confirmEmptying, requireUnprotected, unprotected } from "./empty_table.js";
 import { row, textField } from "./fields.js";
 import { NONE, bytes, plural, utc, visible } from "./format.js";
@@ -14,8 +14,6 @@ import { expiryRow, protectionRow, recoveryRow, streamRow } from "./switches.js"
 import { tablePage } from "./table_page.js";
 import { statusBadge } from "./tables.js";
 import { sameTable, write } from "./write.js";
-
-const SETTLING_MS = 1000;
 
 async function readSettings(TableName) {
   const { Table: described } = await call("DescribeTable", { TableName });
@@ -79,7 +77,8 @@ const cards = (shown) => [
 
 export async function settings({ table: name }, visit) {
   const content = el("div.stack");
-  let loads = 0;
+  const shown = { visit, load };
+  let [loads, drawn] = [0, ""];
   const changeOf = (described) => async (operation, parameters) => {
     try {
       await write(operation, parameters, sameTable(described));
@@ -92,12 +91,17 @@ export async function settings({ table: name }, visit) {
     const [number, atMs] = [++loads, nowMs()];
     const read = await readSettings(name);
     if (number !== loads) return;
-    const refocus = markFocus(content);
-    content.replaceChildren(...cards({ ...read, visit, load, change: changeOf(read.described) }));
-    refocus();
     visit.date(atMs, () => visit.attempt(load));
-    if (!isSettled(read)) setTimeout(() => visit.current() && number === loads && load().catch(visit.fail), SETTLING_MS);
+    const fresh = el("div", cards(Object.assign(shown, read, { change: changeOf(read.described) })));
+    // New buttons would lose a click that has begun, so sizes alone do not replace them.
+    const before = drawn;
+    drawn = JSON.stringify(read, (key, value) => /Count$|Bytes$|RestorableDateTime$/.test(key) ? undefined : value);
+    if (drawn === before) return update(content, fresh);
+    const refocus = markFocus(content);
+    content.replaceChildren(...fresh.children);
+    refocus();
   }
   await load();
+  visit.repeat(load);
   return tablePage(name, "settings", content);
 }

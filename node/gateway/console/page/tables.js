@@ -49,9 +49,10 @@ export async function tables({ name = "", from = 0 }, visit) {
     const rows = all.map((row) => ({ ...row, findings: judged.error ? judged.findings : findingsOf(judged, row.TableName) }));
     update(list, el("div", table(COLUMNS, rows, name ? "No table has such a name." : "There are no tables yet.")));
   };
+  const readNames = async () => (await allNames()).filter((known) => known.toLowerCase().includes(name.trim().toLowerCase()));
   const load = async () => {
     const atMs = nowMs();
-    const names = (await allNames()).filter((known) => known.toLowerCase().includes(name.trim().toLowerCase()));
+    const names = await readNames();
     const [attention, ...described] = await Promise.all([readAttention(), ...names.slice(from, end).map(describe)]);
     all = described;
     draw(attention);
@@ -61,7 +62,10 @@ export async function tables({ name = "", from = 0 }, visit) {
     visit.date(atMs, () => visit.attempt(load));
   };
   await load();
-  visit.repeat(() => readAttention().then(draw));
+  visit.repeat(async () => {
+    const [names, attention] = await Promise.all([readNames(), readAttention()]); // The list needs a majority.
+    return String(names.slice(from, end)) === String(all.map((row) => row.TableName)) ? draw(attention) : load();
+  });
   const search = el("input", { type: "search", placeholder: "Find a table", ariaLabel: "Find a table", value: name });
   return card("Tables", [listen(el("form", search), { submit: () => visit.go("tables", { name: search.value }) }),
     button("Create table", () => createTable(visit), ".primary")], deletionList(), list, footer);

@@ -170,6 +170,20 @@ const steps = {
     await holds(page, KEPT, "Clicked.");
     await idle(page);
   },
+  async "the text of a second click is kept while the first one waits"(page) {
+    const { arrived } = await holdAnswer(page, "**/snapshots");
+    await click(page, "Take snapshot");
+    const answer = await arrived;
+    await type(page.locator("#draft"), "Second.");
+    await page.locator("#snapshot").hover();
+    await page.mouse.down();
+    await page.mouse.up();
+    await sees(page, "#notice", "earlier click on Take snapshot still waits");
+    await holds(page, KEPT, "Second.");
+    await answer.pass();
+    await type(page.locator("#draft"), "Slow.");
+    await idle(page);
+  },
   async "the address chooses the proposal, and a title needs more than blanks"(page) {
     const address = page.url();
     await page.goto(`${process.env.EXAMPLE_URL}#fridays`);
