@@ -10,9 +10,12 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
+#include "absl/strings/substitute.h"
 #include "client/hybrid/mapping/limits.h"
+#include "client/hybrid/mapping/secrets.h"
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/projector/proof.h"
+#include "client/hybrid/rows/binding.h"
 #include "client/hybrid/setup/publication.h"
 #include "client/hybrid/setup/table_pattern.h"
 
@@ -60,6 +63,35 @@ void NoteLeftSecrets(const BoundMapping& bound, Names& notes) {
   notes.push_back(absl::StrCat("mapping ", bound.mapping().name,
                                ": this file leaves out columns that are named like secrets: ",
                                Printable(absl::StrJoin(bound.left_secrets(), ", "))));
+}
+
+// The names at any depth of a column, $0, in the first rows of its table, $1.
+constexpr char kJsonNamesQuery[] = R"(SET LOCAL statement_timeout = 2000;
+SELECT DISTINCT name FROM (SELECT $0::jsonb FROM $1 WHERE $0 IS NOT NULL LIMIT 1000) first (whole),
+  jsonb_path_query(whole, 'strict $$.** ? (@.type() == "object")') part, jsonb_each(part) e (name, v)
+WHERE jsonb_typeof(v) NOT IN ('number', 'boolean', 'null') LIMIT 10000)";
+constexpr size_t kJsonSecretsShown = 20;
+
+void NoteSecretsInJson(Postgres& postgres, const BoundMapping& bound, const Relation& relation,
+                       Names& notes) {
+  for (const BoundMapping::BoundAttribute& attribute : bound.attributes()) {
+    const Column& column = relation.columns[attribute.source.column];
+    if (bound.mapping().query || (column.type != oid::kJson && column.type != oid::kJsonb))
+      continue;
+    const absl::StatusOr<Rows> names = postgres.Query(
+        absl::Substitute(kJsonNamesQuery, Postgres::QuoteName(column.name), QuotedTable(relation)),
+        "read the names in a JSON column");
+    Names secrets;
+    for (int i = 0; names.ok() && i < names->size() && secrets.size() < kJsonSecretsShown; ++i) {
+      if (std::string name(names->text(i, 0)); IsNamedLikeSecret(name)) secrets.push_back(name);
+    }
+    if (names.ok() && secrets.empty()) continue;
+    notes.push_back(absl::StrCat(
+        "mapping ", bound.mapping().name, " copies the column ", InQuotes(column.name), " whole, ",
+        names.ok() ? "with keys that are named like secrets: " : "and its keys are unknown: ",
+        names.ok() ? Printable(absl::StrJoin(secrets, ", ")) : Words(names.status()),
+        ". `leave` leaves it out"));
+  }
 }
 
 class TableChecker {
@@ -222,6 +254,8 @@ class TableChecker {
       bound.push_back(&rules.emplace_back(*proof->rules));
       NoteOtherEntities(rules.back(), found_.notes);
       NoteLeftSecrets(rules.back(), found_.notes);
+      if (!tolerates)
+        NoteSecretsInJson(postgres_, rules.back(), proof->source.rows.relation, found_.notes);
     }
     if (options_.running_pair_tolerates) return absl::OkStatus();
     for (const Names& broken : {BrokenLimits(options_.mappings), BrokenLimits(bound)}) {

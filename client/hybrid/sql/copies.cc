@@ -41,6 +41,7 @@ FROM fastpath_rows."$moment" m FULL JOIN fastpath_rows."$copies" c ON true
 ORDER BY c.name
 )sql";
 
+constexpr char kKeepsNumbers[] = "\n";  // It begins the list of secrets, unless 0.6 wrote that.
 constexpr char kNoChoices[] = "(SELECT '' AS name, '' AS choice, '' AS secrets)";
 
 constexpr char kNamedQuery[] = R"sql(
@@ -118,6 +119,8 @@ absl::StatusOr<SqlCopy> SqlCopyInRow(const Rows& rows, int row, KnownPositions* 
   absl::StatusOr<SqlChoice> choice = SqlChoiceOfText(text(17));
   if (!choice.ok()) return absl::FailedPreconditionError(choice.status().message());
   copy.choice = *std::move(choice);
+  if (!copy.started_over && !text(18).empty() && !text(18).starts_with(kKeepsNumbers))
+    copy.StartOver("an earlier release has left out numbers beside secrets");
   if (!copy.started_over) copy.secrets = absl::StrSplit(text(18), '\n', absl::SkipEmpty());
   return copy;
 }
@@ -144,7 +147,7 @@ std::string SqlToSaveChoice(const Postgres& postgres, const SqlCopy& copy) {
   return absl::StrCat(
       "INSERT INTO fastpath_rows.\"$choices\" AS known VALUES (", postgres.Quote(copy.name()), ", ",
       postgres.Quote(TextOfSqlChoice(*copy.choice)), ", ",
-      postgres.Quote(absl::StrJoin(copy.secrets, "\n")),
+      postgres.Quote(kKeepsNumbers + absl::StrJoin(copy.secrets, "\n")),
       ") ON CONFLICT (name) DO UPDATE SET (choice, secrets) = (excluded.choice, excluded.secrets) "
       "WHERE known <> excluded;");
 }

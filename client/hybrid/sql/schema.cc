@@ -39,6 +39,7 @@ INSERT INTO fastpath_rows."$named" SELECT '', ARRAY(SELECT name FROM fastpath_ro
 CREATE OR REPLACE FUNCTION fastpath_rows.is_named(id oid, relation text) RETURNS boolean
 STABLE PARALLEL SAFE LANGUAGE sql
 RETURN EXISTS (SELECT FROM pg_class WHERE oid = id AND relname = relation::name);
+GRANT EXECUTE ON FUNCTION fastpath_rows.is_named TO PUBLIC;
 DO $$ BEGIN IF to_regclass('fastpath_sql.status') IS NULL THEN CREATE VIEW fastpath_sql.status AS
   SELECT c.name, CASE WHEN c.state = 'live' AND NOT own THEN 'restored' ELSE c.state END AS state,
     CASE WHEN c.state = 'live' AND own THEN m.current_at END AS current_at,

@@ -12,7 +12,7 @@
 namespace fastpath::hybrid {
 namespace {
 
-constexpr size_t kJudgedNamesLimit = 4096;
+constexpr size_t kJudgedNamesLimit = 65536;
 constexpr size_t kNotedSecretsLimit = 50;
 constexpr size_t kNotedSecretBytes = 64;
 
@@ -36,6 +36,28 @@ bool HoldsText(const client::Value& value) {
                        [](const auto& entry) { return HoldsText(entry.second); });
   }
   return value.is(kString) || value.is(kBinary) || value.is(kStringSet) || value.is(kBinarySet);
+}
+
+// Removes the texts, and leaves the numbers in their places. False: none is left. Beside a text,
+// even the names of a map may be secrets, so only those with a number or flag stay.
+bool KeepNumbers(client::Value& value) {
+  if (!HoldsText(value)) return true;
+  bool any = false;
+  if (value.is(model::Type::kList)) {
+    for (client::Value& element : value.list()) {
+      const bool stays = KeepNumbers(element);
+      if (!stays) element = client::Value::Null();
+      any = any || stays;
+    }
+  } else if (value.is(model::Type::kMap)) {
+    std::vector<client::Item::Change> removals;
+    for (const auto& [name, entry] : value.map()) {
+      if (!KeepNumbers(*value.map().Find(name))) removals.emplace_back(name, std::nullopt);
+    }
+    value.map().Apply(std::move(removals));
+    any = !value.map().empty();
+  }
+  return any;
 }
 
 }  // namespace
@@ -81,13 +103,15 @@ void Sieve::StripMap(client::Item& map, const std::string& prefix) {
   for (const auto& [name, value] : map) {
     if (ListsAttribute(choice_.leave, prefix, name)) {
       left.push_back(name);
-    } else if (IsSecretName(prefix, name) && HoldsText(value)) {
-      left.push_back(name);
+      continue;
+    }
+    if (IsSecretName(prefix, name) && HoldsText(value)) {
+      if (!KeepNumbers(*map.Find(name))) left.push_back(name);
       if (secrets_.size() < kNotedSecretsLimit)
         secrets_.insert(Printable(name.substr(0, kNotedSecretBytes)));
-    } else if (value.is(model::Type::kMap) || value.is(model::Type::kList)) {
-      StripWithin(*map.Find(name), absl::StrCat(prefix, name, "."));
     }
+    if (value.is(model::Type::kMap) || value.is(model::Type::kList))
+      StripWithin(*map.Find(name), absl::StrCat(prefix, name, "."));
   }
   if (left.empty()) return;
   std::vector<client::Item::Change> removals;

@@ -4,10 +4,14 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/postgres/texts.h"
+#include "client/hybrid/postgres/types.h"
 #include "partition/model/key.h"
 
 namespace fastpath::hybrid {
 namespace {
+
+constexpr uint32_t kTypesOfNoSecret[] = {oid::kBool, oid::kDate, oid::kTimestamp,
+                                         oid::kTimestamptz};
 
 std::string LeftFact(const char* kind, const Family& table, const std::string& column) {
   return absl::StrCat(kind, " ", table.table().id, " ", absl::Hex(model::XxHash64(column, 0)));
@@ -40,7 +44,9 @@ std::map<std::string, int> DroppedColumns(const Names& leave, const Family& tabl
     return found == saved.facts.end() ? 0 : NumberOf<int>(found->second);
   };
   const int last = fact(absl::StrCat("last ", table.table().id));
-  const bool appeared = !table.columns.empty() && table.columns.back().number > last;
+  const bool appeared = std::ranges::any_of(table.columns, [&](const Family::Attribute& each) {
+    return each.number > last && std::ranges::count(kTypesOfNoSecret, each.column.type) == 0;
+  });
   std::map<std::string, int> dropped;
   for (const std::string& name : leave) {
     if (NumberOfColumn(table, name) != 0) continue;
@@ -56,7 +62,7 @@ absl::StatusOr<Mapping> WithDroppedColumns(Postgres& postgres, client::Client& c
                                            Mapping mapping) {
   if (mapping.leave.empty()) return mapping;
   const absl::StatusOr<Rows> rows = postgres.Query(
-      absl::StrCat("SELECT c.oid, attnum, attname FROM pg_catalog.pg_attribute "
+      absl::StrCat("SELECT c.oid, attnum, attname, atttypid FROM pg_catalog.pg_attribute "
                    "JOIN pg_catalog.pg_class c ON c.oid = attrelid "
                    "JOIN pg_catalog.pg_namespace n ON n.oid = relnamespace "
                    "WHERE attnum > 0 AND NOT attisdropped AND nspname = ",
@@ -67,8 +73,11 @@ absl::StatusOr<Mapping> WithDroppedColumns(Postgres& postgres, client::Client& c
   if (rows->size() == 0) return mapping;
   Family table;
   table.members.emplace_back().id = NumberOf<uint32_t>(rows->text(0, 0));
-  for (int i = 0; i < rows->size(); ++i)
-    table.columns.push_back({NumberOf<int>(rows->text(i, 1)), {std::string(rows->text(i, 2))}});
+  for (int i = 0; i < rows->size(); ++i) {
+    table.columns.push_back(
+        {NumberOf<int>(rows->text(i, 1)),
+         {std::string(rows->text(i, 2)), NumberOf<uint32_t>(rows->text(i, 3))}});
+  }
   const auto there = [&](const std::string& name) { return NumberOfColumn(table, name) != 0; };
   if (std::ranges::all_of(mapping.leave, there)) return mapping;
   const auto record = Records(client, mapping.pair).ReadMapping(mapping.name);

@@ -247,6 +247,7 @@ class NewMappings(Case):
         self.start()
         self.daemon.do("mode", "moving", "fastpath-reads")
         self.daemon.do("mode", "moving", "fastpath", "--compared-reads", "0")
+        self.daemon.do("mode", "moving", "fastpath")  # The column is not a new one.
         refused = self.daemon.run("mode", "moving", "fastpath-only", "--confirm", "moving")
         self.assertEqual(refused.returncode, 1)
         self.assertIn("(password_hash)", refused.stderr)
@@ -262,6 +263,16 @@ class NewMappings(Case):
             self.assertEqual(self.daemon.end(), 0)
             self.daemon.do("drop")
             self.assertEqual(self.item(1)["title"], "first")
+
+    def test_guesses_at_secrets_are_named_and_stop_nothing_harmless(self):
+        self.make("guessed", 'leave = ["reset_token"]')
+        self.sql("""ALTER TABLE @ ADD reset_token text, ADD settings jsonb;
+                 UPDATE @ SET settings = '{"logins": [{"access_token": "x"}], "token_count": 1}'""")
+        self.assertRegex(self.daemon.run("check").stdout, r'"settings" whole, with keys that are named like secrets: access_token\.')
+        self.start()
+        self.sql("ALTER TABLE @ DROP reset_token, ADD verified boolean DEFAULT true")
+        self.daemon.do("wait")
+        self.assertEqual(self.item(1)["verified"], True)
 
     def test_a_mapping_with_ttl_chooses_fresh(self):
         self.make("expiring", 'ttl = { attribute = "expires", column = "views" }')

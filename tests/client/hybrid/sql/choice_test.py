@@ -49,6 +49,18 @@ class Choices(stores.Case):
         daemon.do("wait", "--timeout", "60")
         self.assertIn("HIDDEN", self.dump())
 
+    def test_numbers_beside_secrets_stay(self):
+        usage = {"total": 200, "model": "HIDDEN", "parts": ["HIDDEN", {"n": 3, "id": "HIDDEN"}], "HIDDEN": {"a": "b"}}
+        self.create("usage", items=[{"id": "a", "token_usage": usage}])
+        daemon = self.daemon("usage")
+        rows = [{"id": "a", "token_usage": {"total": 200, "parts": [None, {"n": 3}]}}]
+        self.assert_rows(daemon, "usage", rows)
+        self.assertEqual(daemon.end(), 0)
+        self.sql(stores.AS_DAEMON, """UPDATE fastpath_rows.usage SET item = item - 'token_usage';
+                 UPDATE fastpath_rows."$choices" SET secrets = 'token_usage'""")  # As 0.6 has left them.
+        daemon.start()
+        self.assert_rows(daemon, "usage", rows)
+
     def test_the_manuals_section(self):
         def items(user):
             return [{"PK": user, "SK": "PROFILE", "notes": "HIDDEN", "token_type": "bearer", "street": "stays",
