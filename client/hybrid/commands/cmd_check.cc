@@ -14,6 +14,8 @@
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/projector/targets.h"
 #include "client/hybrid/rows/choices.h"
+#include "client/hybrid/rows/entity_table.h"
+#include "client/hybrid/rows/unfit_indexes.h"
 #include "client/hybrid/setup/admission.h"
 #include "client/hybrid/setup/check.h"
 #include "client/hybrid/setup/check_claims.h"
@@ -134,6 +136,17 @@ absl::Status ReportChoices(Postgres& postgres, client::Client* client, const Pai
   return absl::OkStatus();
 }
 
+// Other checks report a mapping that does not fit its table.
+void CheckIndexes(Postgres& postgres, client::Client& client, const Mapping& mapping,
+                  Readiness& found) {
+  const client::Result<api::Table> target = client.DescribeTable(mapping.into).Wait();
+  if (!target.ok() || target->indexes().empty() || target->left_pair()) return;
+  const absl::StatusOr<EntityTable> table = EntityTable::Read(postgres, client, mapping);
+  if (!table.ok()) return;
+  for (std::string& what : UnfitIndexes(table->binding().mapping, table->relation(), *target))
+    found.lacks.push_back({.what = std::move(what), .remedy = "change the index or the mapping"});
+}
+
 // Fastpath need not run yet.
 absl::Status CheckFastpath(Postgres& postgres, PairConfig config, const std::string& file,
                            Readiness& found) {
@@ -158,6 +171,7 @@ absl::Status CheckFastpath(Postgres& postgres, PairConfig config, const std::str
     const absl::Status secret = CheckNoRenamedSecret(postgres, *client, mapping);
     if (absl::IsFailedPrecondition(secret))
       found.lacks.push_back({.what = Words(secret), .remedy = "correct the mapping"});
+    CheckIndexes(postgres, *client, mapping, found);
   }
   return ReportChoices(postgres, answers ? &*client : nullptr, config, found);
 }

@@ -161,6 +161,15 @@ void AddMode(CLI::App& app, Exit& exit) {
                   "The entity's name again, for the mode fastpath-only, or to protect the "
                   "attributes of other entities too")
       ->type_name("ENTITY");
+  added
+      .add_option(
+          "--without", command->move.without,
+          "A constraint or an uncopied column that the move gives up; the refusal lists them")
+      ->type_name("NAME")
+      ->allow_extra_args(false);
+  added.add_flag(
+      "--take-over", command->move.take_over,
+      "End another pair's lead of the table. In the mode fastpath, also write all rows again");
   added.add_flag("--json", command->json, "Print one JSON object per entity");
   added.footer(kModesFooter);
   added.callback([command, &exit] {

@@ -296,7 +296,19 @@ absl::Status Daemon::WaitForTables() {
   return absl::OkStatus();
 }
 
+// It asks only Fastpath, since PostgreSQL may be off for good.
+void Daemon::NoteWhetherFinished() {
+  const PairConfig& config = options_.config;
+  const absl::StatusOr<Modes> modes = ReadModes(*client_, config);
+  if (!modes.ok()) return;
+  counters_.finished =
+      !config.mappings.empty() && std::ranges::all_of(config.mappings, [&](const Mapping& mapping) {
+        return modes->HasLeft(mapping.name);
+      });
+}
+
 absl::Status Daemon::WaitForLease() {
+  NoteWhetherFinished();
   if (holder_ == nullptr) {
     if (absl::Status status = records_.Open(); !status.ok()) return status;
     if (absl::Status status = WaitForTables(); !status.ok()) return status;

@@ -61,6 +61,7 @@ class Daemon {
  private:
   // A new pair begins only once a mapping has its tables, which a migration may still create.
   absl::Status WaitForTables();
+  void NoteWhetherFinished();
   absl::Status WaitForLease();
   // Asks Admission, unless the file has open choices. Before the first stream these are an error.
   absl::StatusOr<Admission::Verdict> AskAdmission(bool claim);

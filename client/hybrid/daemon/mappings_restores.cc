@@ -6,6 +6,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/hybrid/daemon/mappings.h"
+#include "client/hybrid/projector/targets.h"
+#include "client/hybrid/rows/unfit_indexes.h"
 #include "client/hybrid/state/adoptions.h"
 
 namespace fastpath::hybrid {
@@ -35,9 +37,16 @@ absl::Status Mappings::NoteLostTargets() {
   const auto tables = client_.ListTables().Wait();
   if (!tables.ok()) return ToStatus(tables.failure(), "list the tables");
   if (absl::Status noted = recoverable_.Note(config_.mappings, *tables); !noted.ok()) return noted;
+  Names unfit;
   for (MappingState& entry : entries_) {
     const auto table = std::ranges::find(*tables, entry.mapping().into, &api::Table::name);
     if (entry.OnListed(table == tables->end() ? nullptr : &*table)) ++revision_;
+    if (table != tables->end() && entry.ready() && entry.fits()) {
+      OfferFreshConditions(client_, *table, entry.mapping());
+      const Proof& proof = *entry.proof();
+      for (std::string& index : UnfitIndexes(*proof.rules, proof.source.rows.relation, *table))
+        unfit.push_back(std::move(index));
+    }
     if (entry.awaits_restore() && recoverable_.Check(entry.mapping().into, *tables).ok())
       entry.Reconsider();
     const auto adopts = [&](const MappingState& each) {
@@ -47,6 +56,7 @@ absl::Status Mappings::NoteLostTargets() {
         std::ranges::none_of(entries_, adopts))
       entry.Reconsider();
   }
+  counters_.notices.Warn("indexes", std::move(unfit));
   return absl::OkStatus();
 }
 

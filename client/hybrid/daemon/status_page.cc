@@ -42,12 +42,12 @@ HttpAnswer AnswerOfReadiness(const std::string& why_not) {
 
 std::string WhyDaemonIsUnready(const StatusPage& page) {
   if (page.counters.outdated) return HealthOf(page.counters, NowUs()).words;
-  const std::string unfit = page.fitness.WhyUnready();
+  const std::string unfit = page.counters.finished ? "" : page.fitness.WhyUnready();
   return unfit.empty() ? page.copier.WhyUnready() : unfit;
 }
 
 std::string TroubleBesideHealth(const StatusPage& page) {
-  const std::string untried = page.fitness.WhyUntried();
+  const std::string untried = page.counters.finished ? "" : page.fitness.WhyUntried();
   return untried.empty() ? page.copier.Trouble() : untried;
 }
 
@@ -123,6 +123,7 @@ std::string MetricsText(const Counters& c, int64_t now_us) {
   const DaemonMetric metrics[] = {
       {"active", Gauge, "1: this daemon has the pair's lease", c.active},
       {"outdated", Gauge, "1: it may not take over: see fastpath-pair status", c.outdated},
+      {"finished", Gauge, "1: all entities have left PostgreSQL", c.finished},
       {"streaming", Gauge, "1: it follows PostgreSQL's stream", c.streaming},
       {"generation", Gauge, "Grows each time that all rows have to be copied again", c.generation},
       {"rows_total", Counter, "Row changes that have ended", c.rows},

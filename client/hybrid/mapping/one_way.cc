@@ -139,12 +139,14 @@ absl::Status CheckOneWay(const Mapping& earlier, const Mapping& later) {
 
 void ListDraftsOfTables(std::vector<Mapping>& mappings) {
   std::map<std::string, std::set<std::string>> drafts;
+  std::map<std::string, std::set<std::string>> marks;
   std::map<std::string, uint64_t> limits;
   std::map<std::pair<std::string, std::string>, std::vector<std::string>> id_columns;
   for (const Mapping& mapping : mappings) {
     limits[mapping.into] = std::max(limits[mapping.into], mapping.owed_limit_bytes);
     for (const AttributeRule& rule : mapping.write_behind)
       drafts[mapping.into].insert(rule.attribute);
+    if (!mapping.exists.empty()) marks[mapping.into].insert(mapping.exists);
     if (!mapping.has_drafts()) continue;
     std::vector<std::string>& columns = id_columns[{mapping.schema, mapping.table}];
     columns.insert(columns.end(), {mapping.row_id, mapping.draft_version});
@@ -152,6 +154,7 @@ void ListDraftsOfTables(std::vector<Mapping>& mappings) {
   for (Mapping& mapping : mappings) {
     const std::set<std::string>& names = drafts[mapping.into];
     mapping.drafts_of_table.assign(names.begin(), names.end());
+    mapping.marks_of_table.assign(marks[mapping.into].begin(), marks[mapping.into].end());
     mapping.owed_limit_bytes = limits[mapping.into];
     if (!mapping.query) mapping.id_columns_of_table = id_columns[{mapping.schema, mapping.table}];
   }

@@ -80,6 +80,7 @@ struct Mapping {
   // The drafts: attributes that Fastpath leads. They are written to their columns, never projected.
   std::vector<AttributeRule> write_behind;
   std::vector<std::string> drafts_of_table;  // Of all mappings with this `into`: sorted, each once.
+  std::vector<std::string> marks_of_table;   // Likewise their `exists` attributes.
   std::chrono::milliseconds write_every{500};
   uint64_t owed_limit_bytes = 0;  // 0: the store's default.
 

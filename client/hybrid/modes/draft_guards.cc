@@ -69,6 +69,18 @@ absl::StatusOr<bool> NeedsOwnersHelp(Postgres& postgres, const Mapping& mapping,
   return owner->size() > 0 && !owner->null(0, 0);
 }
 
+// Empty: no other pair writes the table.
+absl::StatusOr<std::string> SqlAgainstOtherWriters(Postgres& postgres, const Mapping& mapping) {
+  const Guards own(postgres, mapping.pair, mapping.name, {});
+  const absl::StatusOr<Rows> found = postgres.Query(
+      absl::Substitute(kOtherWritersQuery, postgres.Quote(GuardedTableOf(mapping)),
+                       postgres.Quote(mapping.pair), postgres.Quote(own.Prefix(Guard::kRows)),
+                       postgres.Quote(own.Prefix(Guard::kPause))),
+      "look for the triggers of other pairs");
+  if (!found.ok()) return found.status();
+  return std::string(found->text(0, 0));
+}
+
 std::string UnguardedWords(const Mapping& mapping) {
   return absl::StrCat("the drafts of mapping ", mapping.name, " need a trigger on ", mapping.schema,
                       ".", mapping.table, ", which the pair's role may not make");
@@ -131,19 +143,20 @@ bool IsGuarded(const Mapping& mapping, const Family& family) {
 }
 
 absl::Status CheckOnlyWritingPair(Postgres& postgres, const Mapping& mapping) {
-  const Guards own(postgres, mapping.pair, mapping.name, {});
-  const std::string table = GuardedTableOf(mapping);
-  const absl::StatusOr<Rows> found = postgres.Query(
-      absl::Substitute(kOtherWritersQuery, postgres.Quote(table), postgres.Quote(mapping.pair),
-                       postgres.Quote(own.Prefix(Guard::kRows)),
-                       postgres.Quote(own.Prefix(Guard::kPause))),
-      "look for the triggers of other pairs");
-  if (!found.ok() || found->null(0, 0)) return found.status();
+  const absl::StatusOr<std::string> sql = SqlAgainstOtherWriters(postgres, mapping);
+  if (!sql.ok() || sql->empty()) return sql.status();
   return absl::FailedPreconditionError(absl::StrCat(
-      "mapping ", mapping.name, " cannot write to ", table,
+      "mapping ", mapping.name, " cannot write to ", GuardedTableOf(mapping),
       ": another pair writes there, and each would overwrite the other's changes. If that pair is "
-      "gone for good, or this database is a clone, run: ",
-      std::string(found->text(0, 0))));
+      "gone for good, or this database is a clone, use `fastpath-pair mode --take-over`, or run: ",
+      *sql));
+}
+
+absl::Status RemoveOtherWriters(Postgres& postgres, const Mapping& mapping,
+                                std::chrono::seconds limit) {
+  const absl::StatusOr<std::string> sql = SqlAgainstOtherWriters(postgres, mapping);
+  if (!sql.ok() || sql->empty()) return sql.status();
+  return AlterTriggers(postgres, GuardedTableOf(mapping), *sql, limit);
 }
 
 // The first check spares the table's writers the lock.

@@ -17,6 +17,9 @@ namespace fastpath::hybrid {
 // FailedPrecondition: another pair writes the mapping's table, or is about to. Two pairs cannot
 // both pass, if each asks after it has set its own trigger.
 absl::Status CheckOnlyWritingPair(Postgres& postgres, const Mapping& mapping);
+// Removes the triggers of such pairs, whose write-behind of whole rows then stops.
+absl::Status RemoveOtherWriters(Postgres& postgres, const Mapping& mapping,
+                                std::chrono::seconds limit);
 
 // These two require a mapping with drafts.
 bool IsGuarded(const Mapping& mapping, const Family& family);

@@ -9,9 +9,9 @@
 #include "absl/strings/substitute.h"
 #include "client/hybrid/modes/trigger_conditions.h"
 #include "client/hybrid/postgres/times.h"
+#include "client/hybrid/state/mode.h"
 #include "client/hybrid/workers/worker.h"
 #include "client/hybrid/write_behind/versions.h"
-#include "partition/model/key.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -125,10 +125,8 @@ bool MetLock(const absl::Status& status) {
   return SqlState(status) == "55P03" || SqlState(status) == "40P01";
 }
 
-// A hash, because the names may together be longer than a trigger's name can be.
 std::string Guards::Prefix(Guard guard) const {
-  return absl::StrCat("fastpath_", RuleOf(guard).name, "_",
-                      absl::Hex(model::XxHash64(pair_ + "/" + entity_, 0)), "_");
+  return GuardPrefix(RuleOf(guard).name, pair_, entity_);
 }
 
 // Beside its table if possible, so that the table's writers may call it.

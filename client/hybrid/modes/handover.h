@@ -15,6 +15,10 @@ namespace fastpath::hybrid {
 // item cannot exist in the other store.
 absl::Status VerifyAtRest(ModeSession& session, const EntityTable& table, bool accept);
 
+// While Fastpath leads, and its table is read-only: writes or deletes each row that differs from
+// its item. FailedPrecondition: PostgreSQL refuses one.
+absl::Status RewriteRows(ModeSession& session, const EntityTable& table);
+
 // Write-behind inserts rows without using the sequences of their columns. Moves these past all
 // rows.
 absl::Status AdvanceSequences(Postgres& postgres, const EntityTable& table);

@@ -12,9 +12,11 @@
 #include "client/hybrid/modes/handover.h"
 #include "client/hybrid/modes/leave.h"
 #include "client/hybrid/modes/move_checks.h"
+#include "client/hybrid/rows/entity_rules.h"
 #include "client/hybrid/state/compared.h"
 #include "client/hybrid/write_behind/backlog.h"
 #include "client/hybrid/write_behind/new_columns.h"
+#include "client/hybrid/write_behind/own_guard.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -32,13 +34,18 @@ class Move {
     const EntityMode before = now();
     if (session_.modes().HasLeft(mapping_.name)) return absl::OkStatus();
     const bool led = FastpathLeads(before.mode) || FastpathLeads(request_.to);
-    if (led || before.next) {
+    if (led || before.next || request_.take_over) {
       if (absl::Status status = ReadTable(); !status.ok()) return status;
     }
     if (before.next == before.mode) return Finish();
     if (before.next && request_.to == before.mode) return Cancel();
+    if (request_.take_over) {
+      if (absl::Status status = TakeOver(); !status.ok()) return status;
+    }
     if (before.mode == Mode::kFastpath && !before.next) {
-      if (absl::Status status = TakeNewColumns(); !status.ok()) return status;
+      absl::Status status = CheckRowsAreOwn(session_.postgres(), *table_);
+      if (status.ok()) status = TakeNewColumns();
+      if (!status.ok()) return status;
     }
     return led && request_.to != before.mode ? ChangeLeader() : KeepLeader();
   }
@@ -71,6 +78,35 @@ class Move {
     return session_.Save(mapping_.name, std::move(entity));
   }
 
+  // The other pair may have made rows without their sequences.
+  absl::Status TakeOver() {
+    session_.Say("removing the triggers of other pairs");
+    absl::Status status =
+        RemoveOtherWriters(session_.postgres(), mapping_, session_.options().limit);
+    if (!status.ok()) return status;
+    if (!FastpathLeads(now().mode)) return AdvanceSequences(session_.postgres(), *table_);
+    status = session_.SetReadOnly(mapping_.into, true);
+    if (status.ok()) status = guards_.Set(Guard::kRows, rows(), Columns());
+    if (status.ok()) status = VouchForRows(session_.postgres(), *table_, /*own=*/false);
+    if (status.ok()) status = RewriteRows(session_, *table_);
+    if (status.ok()) status = VouchForRows(session_.postgres(), *table_, /*own=*/true);
+    if (!status.ok()) {
+      return {status.code(),
+              absl::StrCat(status.message(), "\nwrites are paused until this command succeeds")};
+    }
+    if (session_.modes().read_only != ReadOnly::kOff) return status;
+    return session_.SetReadOnly(mapping_.into, false);
+  }
+
+  // Repositories need them once PostgreSQL is gone.
+  absl::Status SaveRules() {
+    const absl::StatusOr<EntityRules> rules = EntityRules::Read(session_.postgres(), *table_);
+    if (!rules.ok()) return rules.status();
+    api::UpdateTableRequest change;
+    change.set_entity_rules(rules->Encode());
+    return session_.Change(mapping_.into, std::move(change));
+  }
+
   // The daemon reports new columns until Enforce, so their values are written before it. The second
   // round is for values that programs wrote in between.
   absl::Status TakeNewColumns() {
@@ -78,7 +114,7 @@ class Move {
     if (!target.ok()) return target.status();
     if (target->write_behind().items() && !target->write_behind().unfed() &&
         request_.to == Mode::kFastpath) {
-      if (absl::Status left = CheckNoNewSecret(*table_); !left.ok()) return left;
+      if (absl::Status left = CheckNoNewSecret(session_.client(), *table_); !left.ok()) return left;
     }
     const std::vector<std::string> names = NewAttributes(*table_, *target);
     if (names.empty()) return absl::OkStatus();
@@ -133,6 +169,8 @@ class Move {
       if (status.ok()) status = CheckNoOtherReaders(session_, *table_);
       if (status.ok()) status = CheckLeftTableIsFree(session_.postgres(), mapping_);
     }
+    if (status.ok() && !now().next) status = CheckLossesAreNamed(session_, *table_, request_);
+    if (status.ok() && request_.to == Mode::kFastpathOnly) status = SaveRules();
     if (status.ok() && request_.to != Mode::kFastpathOnly && !request_.accept_differences)
       status = CheckComparedReads(session_, mapping_, request_.compared_reads);
     return status.ok() ? Save(now().mode, request_.to) : status;
@@ -211,7 +249,8 @@ class Move {
   // the columns of drafts.
   absl::Status Enforce() {
     if (!FastpathLeads(now().mode)) return guards_.Remove(Guard::kRows);
-    const absl::Status status = guards_.Set(Guard::kRows, rows(), Columns());
+    absl::Status status = guards_.Set(Guard::kRows, rows(), Columns());
+    if (status.ok()) status = VouchForRows(session_.postgres(), *table_, /*own=*/true);
     return status.ok() ? LetFastpathLead() : status;
   }
 

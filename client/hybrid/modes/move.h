@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "client/hybrid/modes/session.h"
@@ -18,6 +19,8 @@ struct MoveRequest {
   bool accept_differences = false;    // Only for leaving the mode `fastpath`.
   // The user knows that `fastpath-only` has no way back, or that the first mode protects all items.
   bool confirmed = false;
+  std::vector<std::string> without = {};  // The constraints and columns that the user gives up.
+  bool take_over = false;                 // Removes the guards of other pairs.
 };
 
 // Also finishes or cancels an interrupted move. An error says whether writes are still paused.

@@ -1,6 +1,7 @@
 #include "client/hybrid/modes/move_checks.h"
 
 #include <algorithm>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -19,6 +20,7 @@
 #include "client/hybrid/workers/stop.h"
 #include "client/hybrid/write_behind/write_rows.h"
 #include "client/pages.h"
+#include "partition/model/shell_word.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -36,6 +38,24 @@ UNION SELECT 'the view ' || ev_class::pg_catalog.regclass
 UNION SELECT pg_catalog.format('the foreign key %I of %s', conname, conrelid::pg_catalog.regclass)
   FROM pg_catalog.pg_constraint
   WHERE confrelid IN (TABLE family) AND conrelid NOT IN (TABLE family) AND conparentid = 0
+ORDER BY 1)";
+
+// The name and the definition of all that can refuse a row, apart from NOT NULL and from a unique
+// index that has all of the item's key, $1. Then the columns of $2 without which no row can be
+// made.
+constexpr char kConstraintsQuery[] = R"(
+SELECT conname::text, pg_catalog.pg_get_constraintdef(oid) FROM pg_catalog.pg_constraint
+  WHERE conrelid = $0 AND contype IN ('c', 'f', 'x', 't') AND conparentid = 0 OR contype = 'c'
+    AND contypid IN (SELECT atttypid FROM pg_catalog.pg_attribute WHERE attrelid = $0)
+UNION SELECT relname::text, pg_catalog.regexp_replace(pg_catalog.pg_get_indexdef(indexrelid),
+    '^.*? USING [a-z]+ ', 'UNIQUE ')
+  FROM pg_catalog.pg_index JOIN pg_catalog.pg_class c ON c.oid = indexrelid
+  WHERE indrelid = $0 AND indisunique AND NOT ARRAY[$1]::name[] <@ ARRAY(
+    SELECT attname FROM pg_catalog.pg_attribute
+    WHERE attrelid = $0 AND attnum = ANY ((indkey::int2[])[0:indnkeyatts - 1]))
+UNION SELECT attname::text, 'a required column that items lack, so PostgreSQL would refuse new ones'
+  FROM pg_catalog.pg_attribute WHERE attrelid = $0 AND attname = ANY (ARRAY[$2]::name[])
+    AND attnotnull AND NOT atthasdef AND attidentity = ''
 ORDER BY 1)";
 
 template <class... Parts>
@@ -93,6 +113,30 @@ absl::Status CheckOnlyEntity(ModeSession& session, const EntityTable& table) {
   return absl::OkStatus();
 }
 
+using Losses = std::map<std::string, std::string>;  // What each name stands for.
+
+// `init` writes `leave` for such columns, so that is nobody's choice.
+absl::StatusOr<Losses> LossesOf(Postgres& postgres, const EntityTable& table, Mode next) {
+  Losses losses;
+  Names key;
+  Names uncopied;
+  for (const size_t column : table.key_columns())
+    key.push_back(postgres.Quote(table.relation().columns[column].name));
+  for (const EntityTable::Field& column : table.uncopied()) {
+    uncopied.push_back(postgres.Quote(column.attribute));
+    if (column.secret && next == Mode::kFastpathOnly)
+      losses[column.attribute] = "named like a secret, and only PostgreSQL has it";
+  }
+  if (next != Mode::kFastpath) return losses;
+  const absl::StatusOr<Rows> found =
+      postgres.Query(absl::Substitute(kConstraintsQuery, table.relation().id,
+                                      absl::StrJoin(key, ", "), absl::StrJoin(uncopied, ", ")),
+                     "read the table's constraints");
+  if (!found.ok()) return found.status();
+  for (int i = 0; i < found->size(); ++i) losses.emplace(found->text(i, 0), found->text(i, 1));
+  return losses;
+}
+
 }  // namespace
 
 absl::Status CheckProtection(ModeSession& session, Mapping mapping) {
@@ -132,6 +176,10 @@ absl::Status CheckMove(const PairConfig& config, const Modes& modes, const Mappi
   }
   if (request.accept_differences && !FastpathLeads(now.mode) && now.next != now.mode) {
     return Objection("--accept-differences is only for leaving the mode fastpath");
+  }
+  if (request.take_over && (request.to == Mode::kFastpathOnly || now.next ||
+                            FastpathLeads(request.to) != FastpathLeads(now.mode))) {
+    return Objection("--take-over keeps this pair's leader: give it the present mode");
   }
   if (request.to == now.mode) return absl::OkStatus();
   if (now.mode == Mode::kFastpathOnly)
@@ -199,7 +247,28 @@ absl::Status CheckNoSecretLeft(const EntityTable& table) {
       "the items of ", table.mapping().name, " lack columns that are named like secrets (",
       Printable(absl::StrJoin(left, ", ")),
       "), and would become the only copy. Set leave_secrets = false while PostgreSQL leads, or "
-      "name the columns in `leave` to go on without them");
+      "name the columns in `leave`, and then in --without");
+}
+
+absl::Status CheckLossesAreNamed(ModeSession& session, const EntityTable& table,
+                                 const MoveRequest& request) {
+  const absl::StatusOr<Losses> losses = LossesOf(session.postgres(), table, request.to);
+  if (!losses.ok()) return losses.status();
+  std::string lines;
+  std::string options;
+  for (const auto& [name, what] : *losses) {
+    absl::StrAppend(&options, " --without ", model::WordForShell(name));
+    if (std::ranges::count(request.without, name) == 0)
+      absl::StrAppend(&lines, "\n  ", Printable(name), ": ", Printable(what));
+  }
+  if (lines.empty()) return absl::OkStatus();
+  return Objection(
+      "in the mode ", NameOf(request.to), ", ", table.mapping().name,
+      request.to == Mode::kFastpath
+          ? " is written without these checks. A write that fails one is acknowledged, "
+            "and only its row is set aside:"
+          : " would lack these columns:",
+      lines, "\nTo go on without them, add:", options);
 }
 
 absl::Status CheckComparedReads(ModeSession& session, const Mapping& mapping, uint64_t demanded) {

@@ -21,6 +21,9 @@ absl::Status CheckReadyToLead(ModeSession& session, const EntityTable& table);
 absl::Status CheckNoOtherReaders(ModeSession& session, const EntityTable& table);
 // Whether the items have all columns that the file has not left out by name.
 absl::Status CheckNoSecretLeft(const EntityTable& table);
+// Whether the request names all constraints and uncopied columns that the move gives up.
+absl::Status CheckLossesAreNamed(ModeSession& session, const EntityTable& table,
+                                 const MoveRequest& request);
 // Whether enough reads were compared for the other store to lead.
 absl::Status CheckComparedReads(ModeSession& session, const Mapping& mapping, uint64_t demanded);
 // Whether Fastpath has taken all rows of the mapping.

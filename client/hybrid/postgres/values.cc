@@ -223,6 +223,15 @@ const char* ValueReader::WhyNoKey() const {
   return nullptr;
 }
 
+bool ValueReader::MayGive(model::Type type) const {
+  if (kind_ == Kind::kJson) return type != model::Type::kBinary;
+  if (kind_ == Kind::kArray || kind_ == Kind::kVector) return type == model::Type::kList;
+  const bool counts = form_ == Form::kEpoch || form_ == Form::kEpochMs;
+  return type == (kind_ == Kind::kBool ? model::Type::kBool
+                  : counts             ? model::Type::kNumber
+                                       : KeyType());
+}
+
 model::Type ValueReader::KeyType() const {
   if (kind_ == Kind::kNumber) return model::Type::kNumber;
   return kind_ == Kind::kBytes ? model::Type::kBinary : model::Type::kString;

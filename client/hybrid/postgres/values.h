@@ -50,6 +50,8 @@ class ValueReader {
   // A set counts as a list. InvalidArgument: Read never returns a value of this type.
   absl::StatusOr<Datum> ToDatum(const model::Value& value) const;
 
+  bool MayGive(model::Type type) const;  // False: Read never returns a value of this type.
+  Form form() const { return form_; }
   // Why such a column cannot be an item's key. Null: it can.
   const char* WhyNoKey() const;
   // The type of the key: kString, kNumber or kBinary. Requires a column that can be a key.

@@ -74,6 +74,7 @@ struct Counters {
   std::atomic<bool> synchronous{
       false};                          // PostgreSQL would take the pair for a synchronous standby.
   std::atomic<bool> active{false};     // This daemon has the lease.
+  std::atomic<bool> finished{false};   // All entities have left PostgreSQL.
   std::atomic<bool> outdated{false};   // This daemon may not take the lease.
   std::atomic<bool> streaming{false};  // This daemon follows the stream.
 };

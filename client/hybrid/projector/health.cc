@@ -26,6 +26,7 @@ bool IsLongStuck(const Counters& c, int64_t now_us) {
 }  // namespace
 
 uint64_t LagMs(const Counters& c, int64_t now_us) {
+  if (c.finished) return 0;
   const int64_t waiting = c.waiting_since_us;
   const int64_t unwritten_us = waiting > 0 ? std::max<int64_t>(now_us - waiting, 0) : 0;
   return std::max(StreamLagMs(c, now_us), static_cast<uint64_t>(unwritten_us / 1000));
@@ -55,6 +56,7 @@ void NoteBrokenStream(Counters& c, int64_t now_us) {
 }
 
 Health HealthOf(const Counters& c, int64_t now_us) {
+  if (c.finished) return {true, true, "has finished: run `fastpath-pair drop`"};
   if (c.outdated) return {true, false, "is outdated, and may not take over: look at the log"};
   if (!c.active) return {true, true, "stands by"};
   if (!c.streaming) return {false, false, "does not follow: look at the log"};

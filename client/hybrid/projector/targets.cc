@@ -47,6 +47,8 @@ absl::Status Fit(client::Client& client, const Binding& mapping, const api::Tabl
   return absl::OkStatus();
 }
 
+constexpr std::chrono::milliseconds kOfferLimit{1000};
+
 absl::Status NeedsUpgrade() {
   return absl::UnavailableError("`fresh = true` needs newer nodes. Upgrade all of them first");
 }
@@ -249,7 +251,27 @@ absl::Status PrepareTarget(client::Client& client, const std::vector<BindingPtr>
     if (status.ok()) status = SetDrafts(client, *ready, first, AnyAdopts(mappings), may, limit);
     if (!status.ok()) return status;
   }
-  return Protect(client, table, {protect.begin(), protect.end()}, may, limit);
+  const Names names(protect.begin(), protect.end());
+  if (absl::Status status = Protect(client, table, names, may, limit); !status.ok()) return status;
+  if (const auto now = client.DescribeTable(table, limit).Wait(); now.ok())
+    OfferFreshConditions(client, *now, first);
+  const auto settled = client.WaitUntilActive(table, limit).Wait();
+  return settled.ok() ? absl::OkStatus()
+                      : ToStatus(settled.failure(), absl::StrCat("wait for the table ", table));
+}
+
+void OfferFreshConditions(client::Client& client, const api::Table& table, const Mapping& mapping) {
+  const bool has = table.has_fresh_conditions() &&
+                   std::ranges::equal(table.fresh_conditions().row_marks(), mapping.marks_of_table);
+  if (has || table.fresh_pair() != mapping.pair || table.fence_space() == 0) return;
+  api::UpdateTableRequest change;
+  change.set_name(table.name());
+  change.set_if_revision(table.revision());
+  api::UpdateTableRequest::Projection& projection = *change.mutable_projection();
+  *projection.mutable_protect() = table.protected_attributes();
+  projection.mutable_conditions()->mutable_row_marks()->Assign(mapping.marks_of_table.begin(),
+                                                               mapping.marks_of_table.end());
+  (void)client.UpdateTable(change, kOfferLimit).Wait();
 }
 
 absl::Status PrepareLoadedTarget(client::Client& client, const BindingPtr& mapping) {

@@ -36,6 +36,10 @@ absl::StatusOr<Names> EndFreshReads(client::Client& client, const std::string& p
 bool IsTargetReady(const std::vector<BindingPtr>& mappings, const Names& kept,
                    const std::vector<api::Table>& known);
 
+// Makes the conditions of writes wait for the pair, if the table has fresh reads and lacks the
+// mapping's setting. It tries once, and fails quietly, as it must until all nodes are upgraded.
+void OfferFreshConditions(client::Client& client, const api::Table& table, const Mapping& mapping);
+
 // Switches write-behind on again if it was switched off. Changes no other table.
 absl::Status ResumeWriteBehind(client::Client& client, const api::Table& table,
                                const Mapping& mapping, const MayChange& current,

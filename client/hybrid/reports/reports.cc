@@ -76,6 +76,8 @@ Expected<Report> Reports::Run(const ReportQuery& query, const ReportOptions& opt
   if (process_.inherited()) return Error{ErrorClass::kInvalid, client::internal::kUsedAfterFork};
   const Instant begun = SteadyNow();
   const Instant until = begun + options.deadline;
+  const Expected<bool> behind = repository_.AwaitWriteBehind(options.after, until);
+  if (!behind.ok()) return behind.error();
   const Instant now = repository_.Now();
   const std::shared_ptr<const LastCommits> changes = changes_.Latest(until);
   const auto age_of = [&](const Cached& entry) {
@@ -83,6 +85,7 @@ Expected<Report> Reports::Run(const ReportQuery& query, const ReportOptions& opt
   };
   const auto accept = [&](const Cached& entry) {
     const auto& kept = *static_cast<const KeptReport*>(entry.value.get());
+    if (*behind && entry.read_at < now) return false;
     return age_of(entry) < options.max_age && kept.result.basis.Includes(options.after.position) &&
            IsCurrent(kept, age_of(entry), changes.get());
   };

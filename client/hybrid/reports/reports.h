@@ -41,7 +41,7 @@ struct ReportsOptions {
 
 struct ReportOptions {
   std::chrono::milliseconds max_age = std::chrono::minutes(1);  // 0: no cached result is used.
-  WriteToken after = {};  // The result has this write, if it went to PostgreSQL.
+  WriteToken after = {};  // The result has this write, unless that only saved drafts.
   std::chrono::milliseconds deadline = std::chrono::seconds(30);
 };
 

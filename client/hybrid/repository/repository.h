@@ -169,6 +169,9 @@ class Repository {
   const PairConfig& config() const;
   const RepositoryOptions& options() const;
   Instant Now() const;  // By the options' clock.
+  // Waits until PostgreSQL has the token's write, if Fastpath leads its entity. True: the token's
+  // position does not cover the write. kInvalid: PostgreSQL will never get it.
+  Expected<bool> AwaitWriteBehind(const WriteToken& token, Instant until);
 
  private:
   struct Impl;

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/join/source.h"
 #include "client/hybrid/join/whole_rows.h"
+#include "client/hybrid/mapping/secrets.h"
 #include "client/hybrid/state/left_columns.h"
 #include "client/hybrid/state/renamed_secrets.h"
 
@@ -27,6 +28,17 @@ absl::StatusOr<EntityTable> EntityTable::Read(Postgres& postgres, const Mapping&
   }
   for (const BoundMapping::BoundAttribute& draft : bound->drafts())
     table.fields_.push_back({draft.name, draft.source.column, draft.source.reader, true});
+  const std::vector<Column>& columns = table.relation().columns;
+  for (size_t place = 0; place < columns.size() && !mapping.query; ++place) {
+    const Column& column = columns[place];
+    if (bound->Needs(place) || std::ranges::count(mapping.id_columns_of_table, column.name) > 0)
+      continue;
+    auto reader = ValueReader::Of(*types, column.type, column.modifier, Form::kNatural);
+    if (!reader.ok()) reader = ValueReader::Of(*types, column.type, column.modifier, Form::kString);
+    if (!reader.ok()) continue;
+    table.uncopied_.push_back(
+        {column.name, place, *reader, /*draft=*/false, NewFileLeavesOut(column, *types)});
+  }
   return table;
 }
 

@@ -29,6 +29,7 @@ class EntityTable {
     size_t column = 0;  // Index in the relation's columns.
     ValueReader reader;
     bool draft = false;
+    bool secret = false;  // For an uncopied one: `init` leaves it out for its name.
   };
 
   // FailedPrecondition: the mapping does not fit the table.
@@ -44,6 +45,8 @@ class EntityTable {
   // The projected attributes, then the drafts.
   const std::vector<Field>& fields() const { return fields_; }
   const Field* Find(std::string_view attribute) const;  // Null: it has no column.
+  // The columns that the items lack, each under its own name.
+  const std::vector<Field>& uncopied() const { return uncopied_; }
   // InvalidArgument names the attribute and the column.
   absl::StatusOr<Datum> ToDatum(const Field& field, const client::Value& value) const;
 
@@ -58,6 +61,7 @@ class EntityTable {
   BindingPtr binding_;
   KeyReader keys_;
   std::vector<Field> fields_;
+  std::vector<Field> uncopied_;
 };
 
 }  // namespace fastpath::hybrid

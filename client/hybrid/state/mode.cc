@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/hybrid/state/record_fields.h"
 #include "client/hybrid/state/records.h"
+#include "partition/model/key.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -122,6 +123,12 @@ absl::Status SaveModes(client::Client& client, const std::string& pair, Modes& m
   if (!saved.ok()) return ToStatus(saved.failure(), "save the modes");
   ++modes.revision;
   return absl::OkStatus();
+}
+
+// A hash, because the names may together be longer than a trigger's name can be.
+std::string GuardPrefix(const char* kind, const std::string& pair, const std::string& entity) {
+  return absl::StrCat("fastpath_", kind, "_", absl::Hex(model::XxHash64(pair + "/" + entity, 0)),
+                      "_");
 }
 
 PairConfig ProjectedPart(PairConfig config, const Modes& modes) {

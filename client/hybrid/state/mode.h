@@ -73,6 +73,9 @@ absl::StatusOr<Modes> ReadModes(client::Client& client, const PairConfig& config
 // Raises the revision. Aborted: the record has changed since it was read.
 absl::Status SaveModes(client::Client& client, const std::string& pair, Modes& modes);
 
+// The names of a guard's triggers begin with this (modes/guards.h). `kind` is like "rows".
+std::string GuardPrefix(const char* kind, const std::string& pair, const std::string& entity);
+
 // The file with only the mappings that PostgreSQL leads. Those with a chosen mode are protected.
 PairConfig ProjectedPart(PairConfig config, const Modes& modes);
 // `b` is the later one, and needs no marks.

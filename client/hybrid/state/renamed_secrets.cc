@@ -156,6 +156,13 @@ Hazards RenamedSecrets(const Mapping& mapping, const Family& table, const Finger
   return hazards;
 }
 
+bool StayedOutAsSecret(const Relation& table, const std::string& column, const Fingerprint& saved) {
+  Family family;
+  family.members.emplace_back().schema = table.schema;
+  family.members.back().name = table.name;
+  return Has(SavedNames("hidden", family, saved), DigestOfName(column));
+}
+
 absl::Status CheckNoRenamedSecret(Postgres& postgres, client::Client& client,
                                   const Mapping& mapping) {
   if ((mapping.attributes && !mapping.query) || mapping.leave_secrets == false)

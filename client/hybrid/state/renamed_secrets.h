@@ -21,6 +21,7 @@ namespace fastpath::hybrid {
 // Only adds facts.
 void NoteSecretColumns(const BoundMapping& rules, const Family& table, Fingerprint& fingerprint);
 Hazards RenamedSecrets(const Mapping& mapping, const Family& table, const Fingerprint& saved);
+bool StayedOutAsSecret(const Relation& table, const std::string& column, const Fingerprint& saved);
 
 // For programs that do not follow the catalogue. It blocks. FailedPrecondition: there is one.
 absl::Status CheckNoRenamedSecret(Postgres& postgres, client::Client& client,

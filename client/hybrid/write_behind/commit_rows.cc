@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "client/hybrid/postgres/refusals.h"
+#include "client/hybrid/write_behind/own_guard.h"
 #include "client/hybrid/write_behind/write_drafts.h"
 
 namespace fastpath::hybrid {
@@ -43,8 +44,8 @@ Blame BlameFor(const absl::Status& error) {
 
 class Halving {
  public:
-  Halving(Postgres& postgres, const EntityTable& table, Led led)
-      : postgres_(postgres), table_(table), led_(led) {}
+  Halving(Postgres& postgres, const EntityTable& table, Led led, bool guarded)
+      : postgres_(postgres), table_(table), led_(led), guarded_(guarded) {}
 
   absl::Status Commit(std::span<const client::OwedRow* const> rows, std::span<RowOutcome> outcomes,
                       IfLocked if_locked) {
@@ -75,7 +76,8 @@ class Halving {
     absl::StatusOr<std::vector<RowOutcome>> written =
         led_ == Led::kRows ? WriteRows(postgres_, table_, rows, if_locked)
                            : WriteDrafts(postgres_, table_, rows, if_locked);
-    status = written.ok() ? Run("COMMIT") : written.status();
+    status = written.ok() && guarded_ ? CheckOwnGuard(postgres_, table_) : written.status();
+    if (status.ok()) status = Run("COMMIT");
     if (status.ok()) std::move(written->begin(), written->end(), outcomes.begin());
     return status;
   }
@@ -91,6 +93,7 @@ class Halving {
   Postgres& postgres_;
   const EntityTable& table_;
   const Led led_;
+  const bool guarded_;
   int conflicts_ = 0;
   bool checked_ = false;
 };
@@ -107,9 +110,9 @@ absl::StatusOr<Postgres> ConnectForWriting(const PostgresOptions& options) {
 }
 
 absl::StatusOr<std::vector<RowOutcome>> CommitRows(Postgres& postgres, const EntityTable& table,
-                                                   Led led, const OwedRows& rows) {
+                                                   Led led, const OwedRows& rows, bool guarded) {
   std::vector<RowOutcome> outcomes(rows.size());
-  Halving halving(postgres, table, led);
+  Halving halving(postgres, table, led, guarded);
   absl::Status status = halving.Commit(rows, outcomes, IfLocked::kSkip);
   // A row that applications update without a pause is never free. It has to queue with them.
   int queued = 0;

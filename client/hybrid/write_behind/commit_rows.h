@@ -17,7 +17,9 @@ absl::StatusOr<Postgres> ConnectForWriting(const PostgresOptions& options);
 
 // Returns an outcome for each row; kWritten and kStale are durable. An error is not the fault of a
 // single row. Some rows may be committed by then, and the connection must be closed.
+// `guarded`: each transaction passes CheckOwnGuard.
 absl::StatusOr<std::vector<RowOutcome>> CommitRows(Postgres& postgres, const EntityTable& table,
-                                                   Led led, const OwedRows& rows);
+                                                   Led led, const OwedRows& rows,
+                                                   bool guarded = false);
 
 }  // namespace fastpath::hybrid

@@ -145,8 +145,8 @@ Consolidator::Clock::time_point Consolidator::Serve(Schedule& table) {
     if (table.pass.refused > 0) table.retry_pause = kRetryPauses.first;
     if (!table.pass.done()) return now;
   }
-  if (table.pass_failed) return table.pass_due;
   CheckColumns(table);
+  if (table.pass_failed) return table.pass_due;
   const absl::Status failure = table.feed.writers().failure();
   Log(table, "write_behind_waits", failure);
   metrics_.NoteFailing(table.feed.table(), table.lacks_columns || !failure.ok());

@@ -11,6 +11,7 @@
 #include "client/hybrid/write_behind/commit_rows.h"
 #include "client/hybrid/write_behind/keep_ended.h"
 #include "client/hybrid/write_behind/new_columns.h"
+#include "client/hybrid/write_behind/own_guard.h"
 
 namespace fastpath::hybrid {
 namespace {
@@ -121,8 +122,19 @@ absl::Status FeedWriters::CheckColumns() {
   if (!status.ok()) return links_.postgres.reset(), status;
   const Writer& writer = writers_.front();
   if (writer.table == nullptr) return writer.failure;
+  if (target_.write_behind().items()) status = CheckOwnGuard(*links_.postgres, *writer.table);
+  if (absl::IsFailedPrecondition(status) && !target_.read_only()) {
+    api::UpdateTableRequest stop;
+    stop.set_name(table_);
+    stop.set_if_revision(target_.revision());  // The way back removes the guard after a change.
+    stop.set_read_only(true);
+    (void)links_.client.UpdateTable(stop, kFeedCallLimit).Wait();  // The next look repeats it.
+  }
+  if (status.ok() && target_.write_behind().items())
+    status = CheckRowsAreOwn(*links_.postgres, *writer.table);
+  if (!status.ok()) return links_.postgres.reset(), status;
   const std::vector<std::string> names = NewAttributes(*writer.table, target_);
-  if (names.empty()) return CheckNoNewSecret(*writer.table);
+  if (names.empty()) return CheckNoNewSecret(links_.client, *writer.table);
   return absl::FailedPreconditionError(absl::StrCat(
       "new columns are not written behind (", absl::StrJoin(names, ", "),
       "): run `fastpath-pair mode ", writer.mapping->name, " fastpath`, or name them in `leave`"));

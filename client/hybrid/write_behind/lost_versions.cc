@@ -89,7 +89,8 @@ absl::StatusOr<std::vector<RowOutcome>> CommitOverLostVersions(client::Client& c
                                                                const EntityTable& table,
                                                                const OwedRows& rows,
                                                                const std::vector<RowTimes>& times) {
-  absl::StatusOr<std::vector<RowOutcome>> outcomes = CommitRows(postgres, table, Led::kRows, rows);
+  absl::StatusOr<std::vector<RowOutcome>> outcomes =
+      CommitRows(postgres, table, Led::kRows, rows, /*guarded=*/true);
   RowPlaces stale;
   for (size_t i = 0; outcomes.ok() && i < rows.size(); ++i) {
     // A row from the future is of the earlier history too, so its version can be compared.
@@ -102,7 +103,7 @@ absl::StatusOr<std::vector<RowOutcome>> CommitOverLostVersions(client::Client& c
   if (!lost.ok()) return lost.status();
   if (lost->empty()) return outcomes;
   spdlog::warn("lost_versions_replaced table={} rows={}", rows.front()->key.table, lost->size());
-  auto again = CommitRows(postgres, table, Led::kRows, RowsAt(rows, *lost));
+  auto again = CommitRows(postgres, table, Led::kRows, RowsAt(rows, *lost), /*guarded=*/true);
   if (!again.ok()) return again;
   for (size_t i = 0; i < lost->size(); ++i) (*outcomes)[(*lost)[i]] = std::move((*again)[i]);
   return outcomes;

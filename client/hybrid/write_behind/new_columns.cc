@@ -9,6 +9,7 @@
 #include "client/hybrid/postgres/texts.h"
 #include "client/hybrid/rows/items.h"
 #include "client/hybrid/state/records.h"
+#include "client/hybrid/state/renamed_secrets.h"
 #include "client/hybrid/write_behind/row_statements.h"
 #include "client/pages.h"
 
@@ -79,8 +80,14 @@ std::vector<std::string> NewAttributes(const EntityTable& table, const api::Tabl
   return names;
 }
 
-absl::Status CheckNoNewSecret(const EntityTable& table) {
-  const std::vector<std::string>& left = table.binding().mapping.left_secrets();
+absl::Status CheckNoNewSecret(client::Client& client, const EntityTable& table) {
+  Names left = table.binding().mapping.left_secrets();
+  if (left.empty()) return absl::OkStatus();
+  const auto record = Records(client, table.mapping().pair).ReadMapping(table.mapping().name);
+  if (!record.ok()) return record.status();
+  std::erase_if(left, [&](const std::string& column) {
+    return *record && StayedOutAsSecret(table.relation(), column, (*record)->fingerprint);
+  });
   if (left.empty()) return absl::OkStatus();
   return absl::FailedPreconditionError(
       absl::StrCat("new columns are not written behind, since they are named like secrets (",

@@ -16,9 +16,9 @@ namespace fastpath::hybrid {
 // The mapped attributes that `target` does not write behind. Empty unless it feeds whole rows.
 std::vector<std::string> NewAttributes(const EntityTable& table, const api::Table& target);
 
-// FailedPrecondition: the mapping leaves a column out only because of its name. Requires that
-// Fastpath leads, since the move there allows no such column.
-absl::Status CheckNoNewSecret(const EntityTable& table);
+// FailedPrecondition: the mapping leaves a column out only because of its name, and the table has
+// got it since Fastpath leads.
+absl::Status CheckNoNewSecret(client::Client& client, const EntityTable& table);
 
 // Writes these attributes of all items into their columns, and leaves the other columns alone.
 // Programs and write-behind may go on meanwhile.

@@ -47,6 +47,7 @@ groups:
           unless on (job) fastpath_pair_active == 1
           unless on (job) (fastpath_pair_sql_lag_seconds unless fastpath_pair_active)
           unless on (job) ALERTS{alertstate="firing", alertname="FastpathPairOnlyOutdatedDaemons"}
+          unless on (job) fastpath_pair_finished == 1
           unless on (job) job:fastpath_cluster_outage
         for: 2m
         labels:
@@ -65,6 +66,7 @@ groups:
       - alert: FastpathPairNotStreaming
         expr: >-
           max by (job) (fastpath_pair_streaming and fastpath_pair_active == 1) == 0
+          unless on (job) fastpath_pair_finished == 1
           unless on (job) job:fastpath_cluster_outage
         for: 2m
         labels:
@@ -133,6 +135,7 @@ groups:
         expr: >-
           job:fastpath_daemons_up
           unless on (job) fastpath_pair_streaming == 1
+          unless on (job) fastpath_pair_finished == 1
           unless on (job) (fastpath_pair_sql_lag_seconds unless fastpath_pair_active)
           unless on (job) job:fastpath_outage
         for: 5m

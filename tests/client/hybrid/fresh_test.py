@@ -69,6 +69,50 @@ class Reads(fresh_reads.Case):
         self.sql("DELETE FROM $t WHERE id = 6")
         self.assertEqual(answer(lambda: self.item(6)), {})
 
+    def test_conditions_on_projected_attributes(self) -> None:
+        self.begin(mapping(more=FRESH + DRAFTS + 'exists = "has_row"\n'))
+        item = {"TableName": self.name, "Key": key_of(1)}
+
+        def costs(price: int) -> dict[str, Any]:
+            return {"ConditionExpression": "price = :p", "ExpressionAttributeValues": {":p": {"N": str(price)}}}
+
+        def update(price: int) -> str | None:
+            change = self.sdk.update_item
+            return both_stores.refusal(change, **item, **costs(price), UpdateExpression="SET sold = :p")
+
+        def check(price: int, **token: str) -> str | None:
+            return both_stores.refusal(self.sdk.transact_write_items, TransactItems=[{"ConditionCheck": item | costs(price)}], **token)
+
+        def settled(write: Any) -> Any:
+            tries: list[Any] = []
+            pair.eventually("the pair answers", lambda: tries.append(write()) or tries[-1] != "NotFreshException")
+            return tries[-1]
+
+        self.assertEqual([settled(lambda: update(1)), settled(lambda: check(1, ClientRequestToken="once"))], [None, None])
+        with self.paused_stream():
+            self.sql("UPDATE $t SET price = 2")
+            self.assertEqual([update(1), check(1), check(1, ClientRequestToken="once")], ["NotFreshException"] * 2 + [None])
+            self.sdk.update_item(**item, UpdateExpression="SET #n = :n", ExpressionAttributeNames={"#n": "name"},
+                                 ConditionExpression="attribute_exists(has_row) AND attribute_exists(fastpath_row) AND sold > :none",
+                                 ExpressionAttributeValues={":n": {"S": "saved"}, ":none": {"N": "0"}})
+            counts = f"UPDATE \"{self.name}\" SET sold = 5 WHERE id = {{0}} AND part = 'row{{0}}'"
+            batch = self.sdk.batch_execute_statement(Statements=[{"Statement": counts.format(2)},
+                                                                 {"Statement": counts.format(1) + " AND price = 1"}])
+            self.assertEqual(["not fresh" in each.get("Error", {}).get("Message", "") for each in batch["Responses"]], [False, True])
+            self.fastpath("item", "update", "$t", "--no-fresh", "--key", '[1, "row1"]', "--set", "sold=7", "--where", "price = 1")
+        self.assertEqual([settled(lambda: update(1)), settled(lambda: check(1)), settled(lambda: update(2))],
+                         ["ConditionalCheckFailedException", "TransactionCanceledException", None])
+
+    def test_an_index_that_no_row_can_enter_is_named(self) -> None:
+        self.begin()
+        self.fastpath("table", "add-index", "$t", "by_price", "--partition-key", "price:N")
+        self.daemon.do("check")
+        self.sql("ALTER TABLE $t ALTER price TYPE text")
+        words = "is in the index by_price of " + self.name
+        pair.eventually("status names the index", lambda: words in self.daemon.run("status").stdout)
+        checked = self.daemon.run("check")
+        self.assertEqual((checked.returncode, words in checked.stdout), (1, True), checked.stdout)
+
     def commands(self, table: str, *options: str) -> dict[str, subprocess.CompletedProcess[str]]:
         run, table = functools.partial(self.world.fastpath.run, "--json"), self.named(table)
         together = {"transact": lambda: run("transact", "get", *options, text=f'{{"Get": {{"table": "{table}", "key": [1, "row1"]}}}}')}

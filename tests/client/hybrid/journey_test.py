@@ -75,10 +75,11 @@ class Journey(unittest.TestCase):
         self.postgres = pair.Postgres(self.data / "postgres", port)
         self.addCleanup(self.postgres.stop)
         self.postgres.run("CREATE TABLE cards (id int PRIMARY KEY, state text); INSERT INTO cards VALUES (1, 'active'), (2, 'active')")
-        self.pairs = {}
+        self.pairs, self.ports = {}, {region: free_ports(1) for region in self.regions}
         for region in self.regions:
             daemon = self.pairs[region] = pair.Daemon(self.data / f"{region.name}.toml", self.data / f"{region.name}.log")
-            daemon.init(f"host=127.0.0.1 port={port} dbname=postgres user=pair", "cards", f"fastpath_{region.name}", region.endpoint)
+            daemon.init(f"host=127.0.0.1 port={port} dbname=postgres user=pair", "cards", f"fastpath_{region.name}", region.endpoint,
+                        self.ports[region])
             daemon.start()
             self.addCleanup(daemon.kill)
             pair.eventually("the rows are copied", lambda daemon=daemon: daemon.run("wait").returncode == 0)
@@ -115,6 +116,10 @@ class Journey(unittest.TestCase):
         away = self.writer(1_000_000, self.west)
         self.check_postgresql_is_left()
 
+        self.postgres.stop()
+        pair.eventually("a finished daemon is healthy", lambda: self.pairs[self.east].run("status").returncode == 0 and
+                        pair.support.ask(self.ports[self.east], "/healthz") == (200, "has finished: run `fastpath-pair drop`\n"))
+        self.postgres.start()
         self.assertEqual(self.pairs[self.east].end(), 0)
         self.shell(END)
         self.postgres.stop()
@@ -147,6 +152,22 @@ class Journey(unittest.TestCase):
         self.postgres.run(self.shell(erase, code=1).split("In PostgreSQL run: ")[1])
         self.assertEqual(self.postgres.run("SELECT id FROM cards_left WHERE id < 10"), "1")
         self.shell(erase)
+
+    def test_another_pair_takes_over_from_a_lost_leader(self):
+        self.shell(MOVE)
+        east = self.pairs[self.east]
+        self.assertEqual(east.end(), 0)
+        self.east.fastpath("item", "update", "cards", "--key", "1", "--set", "state=unwritten")
+        self.shell("fastpath-pair mode cards fastpath-reads --take-over --config west.toml")
+        self.postgres.run("UPDATE cards SET state = 'frozen'")
+        east.start()
+        pair.eventually("east stops its table", lambda: '"read_only":true' in self.east.fastpath("--json", "table", "describe", "cards"))
+        self.assertIn("has lost the triggers", self.shell("fastpath-pair status --config east.toml", code=1))
+        self.assertIn("--take-over", self.shell("fastpath-pair mode cards fastpath --config east.toml", code=1))
+        self.assertEqual(self.postgres.run("SELECT DISTINCT state FROM cards"), "frozen")
+        self.shell("fastpath-pair mode cards fastpath --take-over --config east.toml")
+        pair.eventually("east leads again", lambda: self.postgres.run("SELECT state FROM cards WHERE id = 1") == "unwritten")
+        self.east.fastpath("item", "update", "cards", "--key", "2", "--set", "state=written")
 
     def test_a_second_pair_gets_no_drafts(self):
         self.pairs[self.east].end()

@@ -101,6 +101,37 @@ class ModesTest(unittest.TestCase):
         self.world.wait_until_equal(self.name)
         self.assertEqual(self.world.postgres.rows(self.name), journal)
 
+    def test_a_move_names_what_it_gives_up(self):
+        self.begin("strict", "CREATE TABLE @_owners (id int PRIMARY KEY); CREATE TABLE @ (id int PRIMARY KEY, n int UNIQUE CHECK (n > 0), "
+                   "owner int REFERENCES @_owners, pan_token text NOT NULL, UNIQUE (id, owner))", 'leave = ["pan_token"]\n')
+        self.mode("fastpath-reads")
+        refused = self.daemon.run("mode", "strict", "fastpath", *AT_ONCE)
+        options = refused.stderr.split("add:")[1].split()
+        self.assertEqual((refused.returncode, options[1::2]), (1, ["pan_token", "strict_n_check", "strict_n_key", "strict_owner_fkey"]))
+        self.refuses("strict_owner_fkey: FOREIGN KEY", "mode", "@", "fastpath", *AT_ONCE, *options[:-2])
+        self.mode("fastpath", *AT_ONCE, *options)
+        self.refuses("add: --without pan_token", "mode", "@", "fastpath-only", "--confirm", "@")
+        self.mode("fastpath-only", "--confirm", self.name, "--without", "pan_token")
+
+    def test_a_dump_that_is_restored_while_fastpath_leads_is_noticed_and_overwritten(self):
+        self.begin("dumped", "CREATE TABLE @ (id int PRIMARY KEY, n int); INSERT INTO @ VALUES (1, 1), (2, 2), (3, 3)")
+        self.mode("fastpath-reads")
+        self.mode("fastpath", *AT_ONCE)
+        url = f"host=127.0.0.1 port={self.world.postgres.port} dbname=postgres user=pair"
+        dump = subprocess.check_output([pair.PG_BIN / "pg_dump", "--clean", "--table", "dumped", url])
+        self.set(1, "n", 7)
+        self.set(4, "n", 4)
+        self.table.delete_item(Key={"id": 2})
+        self.world.wait_until_equal(self.name)
+        subprocess.run([pair.PG_BIN / "psql", "--quiet", url], input=dump, check=True, capture_output=True)
+        pair.eventually("status says so", lambda: "was restored" in self.daemon.run("status").stdout)
+        self.refuses("--take-over", "mode", "@", "fastpath-reads", *AT_ONCE)
+        self.mode("fastpath", "--take-over")
+        self.assertEqual(self.sql("SELECT string_agg(id || '=' || n, ' ' ORDER BY id) FROM @"), "1=7 3=3 4=4")
+        self.assertIsNone(self.set(1, "n", 8))
+        pair.eventually("the pair is healthy", lambda: self.daemon.run("status").returncode == 0)
+        self.mode("fastpath-reads", *AT_ONCE)
+
     def test_a_move_demands_compared_reads_and_finds_planted_mismatches(self):
         self.begin("whole", "CREATE TABLE @ (id int PRIMARY KEY, n int); INSERT INTO @ SELECT i, 0 FROM generate_series(1, 50) i")
         self.set(1, "n", 7)

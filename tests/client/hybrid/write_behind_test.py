@@ -211,6 +211,24 @@ class WriteBehind(drafts.Case):
         self.assertEqual(self.row(3), "first|only in PostgreSQL|7")
         self.daemon.do("verify", "--strict")
 
+    def test_a_save_of_a_stale_value_on_older_disks_arrives(self):
+        self.begin("retyped")
+        for key in (2, 3, 4):
+            self.save(key, draft="stale")
+        self.drain()
+        with self.undone():
+            for key in (2, 3, 4):
+                self.save(key, draft="newer")
+            self.drain()
+            self.assertEqual(self.daemon.end(), 0)
+        self.save(2, draft="stale")
+        self.save(3, draft="stale")
+        self.save(3, cursor=7)
+        self.daemon.start()
+        self.projected()
+        self.drain()
+        self.assertEqual([self.row(key) for key in (2, 3, 4)], ["first|stale|", "first|stale|7", "first|newer|"])
+
     def test_a_removal_that_postgresql_has_lost_is_written_with_the_next_save(self):
         self.begin("revived")
         self.save(3, draft="removed")
@@ -235,6 +253,7 @@ class WriteBehind(drafts.Case):
         self.drain()
         self.projected()
         self.assertEqual(self.row(3), "first|next|")
+        self.daemon.do("status")
         self.daemon.do("verify", "--strict")
 
     def test_a_running_daemon_and_an_iterator_notice_older_disks(self):

@@ -36,6 +36,17 @@ tests:
       - {eval_time: 30m, expr: ALERTS, exp_samples: []}
       - {eval_time: 120m, expr: ALERTS, exp_samples: []}
 
+  - name: PostgreSQL is off, after all entities have left it
+    interval: 1m
+    input_series:
+      - {series: 'up{job="fastpath-pair", instance="a"}', values: 1x30}
+      - {series: 'fastpath_pair_active{job="fastpath-pair", instance="a"}', values: 1x15 0x15}
+      - {series: 'fastpath_pair_streaming{job="fastpath-pair", instance="a"}', values: 0x30}
+      - {series: 'fastpath_pair_finished{job="fastpath-pair", instance="a"}', values: 1x30}
+    promql_expr_test:
+      - {eval_time: 14m, expr: ALERTS or job:fastpath_outage, exp_samples: []}
+      - {eval_time: 30m, expr: ALERTS or job:fastpath_outage, exp_samples: []}
+
   - name: no limit for the log that the slot may keep
     interval: 1m
     input_series:

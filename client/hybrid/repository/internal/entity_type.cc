@@ -75,7 +75,8 @@ Expected<std::optional<client::OwedRow>> Request::GetOwed() const {
 Expected<client::WriteAnswer> Request::UpdateItem(const client::Update& update,
                                                   client::Condition only_if) const {
   client::UpdateOptions options(std::move(only_if));
-  options.Return(api::ALL_NEW).Deadline(TimeLeft(until));
+  // A save compares the row's version in PostgreSQL, and an autosave needs only Fastpath.
+  options.NoFresh().Return(api::ALL_NEW).Deadline(TimeLeft(until));
   return Await(stores.item_writes, ErrorOfWrite,
                stores.fastpath.Update(key, update, std::move(options)));
 }

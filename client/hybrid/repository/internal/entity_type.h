@@ -6,6 +6,7 @@
 #include "client/hybrid/repository/internal/entity_cache.h"
 #include "client/hybrid/repository/internal/mode_watch.h"
 #include "client/hybrid/repository/internal/row_sql.h"
+#include "client/hybrid/rows/entity_rules.h"
 
 namespace fastpath::hybrid::repository {
 
@@ -22,6 +23,7 @@ struct EntityType {
   // Both are set before the first request, unless the mode is kFastpathOnly.
   std::optional<EntityTable> table;
   BindingPtr binding;
+  EntityRules rules;            // For saves while Fastpath leads.
   bool keys_come_back = false;  // As far as the file and the catalogue tell.
   ModeWatch* modes = nullptr;
   std::atomic<Mode> mode{Mode::kFastpathReads};

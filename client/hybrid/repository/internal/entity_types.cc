@@ -97,6 +97,10 @@ Done EntityTypes::Bind(EntityType& type, Mode mode, std::optional<Postgres>& pos
         type.has_drafts() ? KeysComeBack(*postgres, *table) : false;
     if (!come_back.ok()) return ErrorOf(come_back.status());
     type.keys_come_back = *come_back;
+    absl::StatusOr<EntityRules> rules =
+        type.mapping.query ? EntityRules() : EntityRules::Read(*postgres, *table);
+    if (!rules.ok()) return ErrorOf(rules.status());
+    type.rules = *std::move(rules);
     type.table.emplace(*std::move(table));
     type.binding = std::make_shared<Binding>(type.table->binding());
   }
@@ -108,6 +112,7 @@ Done EntityTypes::Bind(EntityType& type, Mode mode, std::optional<Postgres>& pos
   if (!table.ok()) return ErrorOfRead(table.failure());
   if (Done prepared = CheckPrepared(type, *table); !prepared.ok()) return prepared;
   if (table->left_pair()) type.copy = table->created();
+  if (mode == Mode::kFastpathOnly) type.rules = EntityRules::Decode(table->entity_rules());
   if (table->writes_change()) {  // Some groups may not owe drafts yet, or have no stream.
     const auto active = stores_.fastpath.WaitUntilActive(table->name()).Wait();
     if (!active.ok()) return ErrorOfRead(active.failure());

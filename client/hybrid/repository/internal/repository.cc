@@ -13,12 +13,15 @@
 #include "client/hybrid/repository/internal/snapshots.h"
 #include "client/hybrid/repository/internal/write.h"
 #include "client/hybrid/state/refill_requests.h"
+#include "client/hybrid/workers/worker.h"
 
 namespace fastpath::hybrid {
 namespace {
 
 using repository::EntityType;
 using repository::Request;
+
+constexpr std::chrono::milliseconds kAwaitOwedPause{10};
 
 // The series of one kind of request.
 class RequestSeries {
@@ -274,6 +277,32 @@ Expected<std::vector<EntitySnapshot>> Repository::Snapshots(const client::Key& k
   return impl_->Serve<std::vector<EntitySnapshot>>(
       impl_->listings, impl_->types.Of(key), key, options.deadline,
       [&](Request& request) { return ListSnapshots(request, options); });
+}
+
+// Later changes of the item must not keep the wait going.
+Expected<bool> Repository::AwaitWriteBehind(const WriteToken& token, Instant until) {
+  const Expected<EntityType*> named =
+      impl_->types.Named(token.entity.substr(0, token.entity.find('/')));
+  if (token.entity.empty() || (token.position != 0 && token.item_version == 0)) return false;
+  if (!named.ok()) return token.position == 0 ? named.error() : Expected<bool>(false);
+  EntityType& type = **named;
+  std::optional<client::Key> key = KeyOfMapped(type.mapping, token.entity);
+  if (!key) return type.Invalid("the token has no key of it");
+  Request request{impl_->stores, type, type.mode, *std::move(key), until};
+  if (token.position == 0) CatchUp(request);
+  if (!FastpathLeads(request.mode)) return token.position == 0;
+  if (request.mode == Mode::kFastpathOnly)
+    return type.Invalid("it has left PostgreSQL, so no report has the token's write");
+  for (uint64_t newest = 0;; SleepFor(kAwaitOwedPause)) {
+    const Expected<std::optional<client::OwedRow>> owed = request.GetOwed();
+    if (!owed.ok()) return owed.error();
+    if (!*owed || (newest != 0 && (*owed)->since > newest)) return true;
+    if (!(*owed)->refusal.empty())
+      return type.Invalid("PostgreSQL has refused the token's write: " + (*owed)->refusal);
+    if (newest == 0) newest = (*owed)->version;
+    if (SteadyNow() + kAwaitOwedPause >= until)
+      return Error{ErrorClass::kDeadline, "the token's write has not reached PostgreSQL yet"};
+  }
 }
 
 std::string Repository::MetricsText() const {

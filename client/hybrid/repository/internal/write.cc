@@ -44,10 +44,20 @@ Done CheckWritable(const Request& request, uint64_t seen, bool may_create) {
   return client::Nothing();
 }
 
+// While PostgreSQL leads, a call may also write a column that the items lack.
+const EntityTable::Field* FieldOf(const Request& request, const std::string& name) {
+  const std::optional<EntityTable>& table = request.type.table;
+  if (!table) return nullptr;
+  const EntityTable::Field* const field = table->Find(name);
+  if (field != nullptr || FastpathLeads(request.mode)) return field;
+  const auto found = std::ranges::find(table->uncopied(), name, &EntityTable::Field::attribute);
+  return found == table->uncopied().end() ? nullptr : &*found;
+}
+
 Done AddChange(const Request& request, const std::string& name, const client::Value& value,
                SortedChanges& sorted) {
   const EntityType& type = request.type;
-  const EntityTable::Field* const field = type.table ? type.table->Find(name) : nullptr;
+  const EntityTable::Field* const field = FieldOf(request, name);
   const bool of_key =
       absl::c_any_of(type.mapping.key,
                      [&](const KeyRule& rule) { return rule.attribute == name; }) ||

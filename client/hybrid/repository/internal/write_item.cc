@@ -241,8 +241,11 @@ Expected<Saved> SaveDraft(Request& request, const client::Item& changes, uint64_
 Expected<Saved> EditItem(Request& request, const client::Item& changes, uint64_t seen,
                          const PublishOptions& options) {
   const EntityType& type = request.type;
+  const absl::StatusOr<client::Item> all =
+      type.rules.Complete(changes, type.mapping.ttl_attribute(), seen == kNewRow);
+  if (!all.ok()) return type.Invalid(std::string(all.status().message()));
   client::Update update;
-  for (const auto& [name, value] : changes) {
+  for (const auto& [name, value] : *all) {
     value.is(model::Type::kNull) ? update.Remove(PathOf(name)) : update.Set(PathOf(name), value);
   }
   for (const auto& [target, source] : options.copy) {
@@ -260,7 +263,7 @@ Expected<Saved> EditItem(Request& request, const client::Item& changes, uint64_t
   Expected<Condition> has_draft = ItemHasDraft(request, options.draft_tag);
   if (!has_draft.ok()) return has_draft.error();
   Expected<Saved> saved = ApplyToLeader(request, update, seen, std::move(*has_draft));
-  if (saved.ok() && seen == kNewRow) saved->draft_tag = DraftTagOf(type.mapping, "", changes);
+  if (saved.ok() && seen == kNewRow) saved->draft_tag = DraftTagOf(type.mapping, "", *all);
   // A reader that has missed the change of the leader must not take the old row for this write.
   if (saved.ok()) saved->token.version = std::max<uint64_t>(saved->version, 1);
   return saved;

@@ -84,6 +84,22 @@ def read(stage, key):
     stage.read(key)
 
 
+@step(COMMON, 4, KEYS)
+def check_title(stage, key):
+    """Law 1 for conditions: no other title than the row's passes one."""
+    if not stage.promises_fresh_reads:
+        return
+    row = stage.ledger.rows.get(key)
+    check = {"TableName": stage.name, "Key": stage.schema.item_key(key), "ConditionExpression": "attribute_exists(title) AND title <> :t",
+             "ExpressionAttributeValues": {":t": row.title if row else ""}}
+    try:
+        stage.table.meta.client.transact_write_items(TransactItems=[{"ConditionCheck": check}])
+    except SDK_ERRORS as error:
+        stage.daemon.note(f"> {error}")
+    else:
+        raise Broken(1, f"key {key} passes a condition that only an earlier title meets")
+
+
 @step("eventual_reads", 1)
 def peek(stage):
     for key in KEYS:

@@ -1,4 +1,5 @@
 // The same calls while `fastpath-pair` changes an entity's mode or shape.
+#include "client/hybrid/reports/reports.h"
 #include "tests/client/hybrid/repository/servers.h"
 
 namespace fastpath::hybrid {
@@ -71,6 +72,49 @@ TEST(RepositoryModes, AnApplicationMovesWhileItRuns) {
               Fails(ErrorClass::kInvalid, "another region"));
   const std::string tag = Must(alone->Get(key)).entity->draft_tag;
   Must(alone->Delete(key, kAnyVersion, IfDraft(tag)));
+}
+
+// Returns the token of its last write.
+WriteToken SaveCard(Process& process, int id, client::Item card) {
+  const Key key("debits", id);
+  const auto values = [&] { return *Must(process->Get(key, {.latest = true})).entity; };
+  card.Set("made", client::Value::String("2030-01-01T00:00:00Z"));
+  Must(process->Save(key, card, kNewRow));
+  EXPECT_EQ(values().Text("state"), "new");
+  EXPECT_EQ(values().values.Find("most")->number().ToString(), "500.1");
+  Must(process->Save(key, MakeItem({{"expires_at", "2040-01-01T01:00:00+01:00"}}), kAnyVersion));
+  EXPECT_EQ(values().Integer("expires"), 2'208'988'800);
+  EXPECT_FALSE(process->Save(key, MakeItem({{"state", client::Value::Null()}}), kAnyVersion).ok());
+  const Saved saved = Must(process->Save(key, MakeItem({{"expires", 2'208'988'861}}), kAnyVersion));
+  EXPECT_EQ(values().Text("expires_at"), "2040-01-01T00:01:01.000000Z");
+  return saved.token;
+}
+
+TEST(RepositoryModes, ASaveMeansTheSameInEveryMode) {
+  Process writer("debits");
+  Reports reports(*writer.operator->());
+  const ReportQuery expiry{
+      "SELECT extract(epoch FROM expires_at)::bigint FROM debits WHERE id = 1"};
+  SaveCard(writer, 1, MakeItem({{"pan_token", "secret"}}));
+  EXPECT_EQ(writer.Sql("SELECT pan_token FROM debits"), "secret");
+  EXPECT_EQ(writer.ItemOf(Key("debits", 1)).values.Find("pan_token"), nullptr);
+  EXPECT_EQ(Must(reports.Run(expiry)).result->rows.text(0, 0), "2208988861");
+
+  Ask("command mode debits fastpath --compared-reads 0 --without debits_number_key --without "
+      "pan_token");
+  Process led("debits");
+  SaveCard(led, 2, {});
+  EXPECT_THAT(led->Save(Key("debits", 3), {}, kNewRow), Fails(ErrorClass::kInvalid, "\"made\""));
+  Must(led->Delete(Key("debits", 2), kAnyVersion));
+  const Saved later =
+      Must(led->Save(Key("debits", 1), MakeItem({{"expires", 2'300'000'000}}), kAnyVersion));
+  EXPECT_EQ(Must(reports.Run(expiry, {.after = later.token})).result->rows.text(0, 0),
+            "2300000000");
+
+  Ask("command mode debits fastpath-only --confirm debits --without pan_token");
+  Process alone("debits", {.postgres_url = "not an address"});
+  EXPECT_THAT(reports.Run({"SELECT 1"}, {.after = SaveCard(alone, 4, {})}),
+              Fails(ErrorClass::kInvalid, "has left PostgreSQL"));
 }
 
 TEST(RepositoryModes, TheCacheServesNoExpiredEntity) {
