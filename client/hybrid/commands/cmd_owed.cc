@@ -96,7 +96,7 @@ absl::Status WriteOwedNow(client::Client& client, const PairConfig& config,
 }
 
 // The item takes its columns at once, since a save of another draft may come before the daemon has
-// seen the row. The row then gets the higher version, or the item would owe them again.
+// seen the row. The row then gets the item's version, or the item would owe them again.
 // Returns false if the item has a newer save.
 absl::StatusOr<bool> ResetItem(client::Client& client, Postgres& postgres, const EntityTable& table,
                                client::OwedRow& row) {
@@ -115,7 +115,7 @@ absl::StatusOr<bool> ResetItem(client::Client& client, Postgres& postgres, const
   if (!*owed || (*owed)->saved != saved) return false;
   row.saved = saved;
   row.version = (*owed)->version;
-  const absl::Status overtaken = OvertakeDraft(postgres, table, row);
+  const absl::Status overtaken = OvertakeDraft(postgres, table, row, /*equals_columns=*/reset.ok());
   if (!overtaken.ok()) return overtaken;
   return true;
 }

@@ -13,7 +13,7 @@ namespace fastpath::hybrid {
 // FailedPrecondition: the guard is gone, so another store may lead. Inside a transaction that has
 // written the table, nobody can remove it.
 absl::Status CheckOwnGuard(Postgres& postgres, const EntityTable& table);
-// FailedPrecondition: the guard is gone or disabled, or came from a dump.
+// FailedPrecondition: a part of the guard is gone or disabled, or it came from a dump.
 absl::Status CheckRowsAreOwn(Postgres& postgres, const EntityTable& table);
 // Requires the guard. Says whether the rows are those that write-behind has made.
 absl::Status VouchForRows(Postgres& postgres, const EntityTable& table, bool own);

@@ -184,9 +184,10 @@ absl::StatusOr<std::optional<client::Update>> UpdateToColumns(Postgres& postgres
 }
 
 absl::Status OvertakeDraft(Postgres& postgres, const EntityTable& table,
-                           const client::OwedRow& draft) {
-  const absl::StatusOr<Row> row = DraftColumnsOf(
-      table, {.key = draft.key, .row = draft.row, .saved = draft.saved + kOvertakeBy});
+                           const client::OwedRow& draft, bool equals_columns) {
+  const uint64_t version = draft.saved + (equals_columns ? 0 : kOvertakeBy);
+  const absl::StatusOr<Row> row =
+      DraftColumnsOf(table, {.key = draft.key, .row = draft.row, .saved = version});
   if (!row.ok()) return row.status();
   const RowStatements statements(postgres, table, Led::kDrafts);
   return postgres.Query(kAsWriteBehind + statements.Update({&*row}), WritingTo(table)).status();

@@ -18,9 +18,10 @@ absl::StatusOr<std::optional<client::Update>> UpdateToColumns(Postgres& postgres
                                                               const EntityTable& table,
                                                               const client::OwedRow& draft);
 
-// Gives the row a higher version than the draft's, so that its item takes the columns again.
+// Gives the row a higher version than the draft's, so that its item takes the columns again. If
+// the item has them already, the row gets the same version, since a higher one would end the draft.
 // Requires a draft with an id, and no transaction.
 absl::Status OvertakeDraft(Postgres& postgres, const EntityTable& table,
-                           const client::OwedRow& draft);
+                           const client::OwedRow& draft, bool equals_columns);
 
 }  // namespace fastpath::hybrid

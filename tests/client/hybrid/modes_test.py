@@ -132,6 +132,21 @@ class ModesTest(unittest.TestCase):
         pair.eventually("the pair is healthy", lambda: self.daemon.run("status").returncode == 0)
         self.mode("fastpath-reads", *AT_ONCE)
 
+    def test_a_guard_with_a_hole_is_noticed_and_mended(self):
+        self.begin("holed", "CREATE TABLE @ (id int PRIMARY KEY, n int) PARTITION BY RANGE (id); "
+                            "CREATE TABLE @_all PARTITION OF @ DEFAULT; INSERT INTO @ VALUES (1, 1), (2, 2)")
+        self.mode("fastpath-reads")
+        self.mode("fastpath", *AT_ONCE)
+        prefix = self.sql("SELECT left(tgname, -5) FROM pg_trigger WHERE tgrelid = '@'::regclass AND tgname LIKE '%rows%write'")
+        for damage in ("ALTER TABLE @_all DISABLE TRIGGER USER; DELETE FROM @",
+                       f"DROP TRIGGER {prefix}update ON @; UPDATE @ SET n = 9",
+                       f"DROP TRIGGER {prefix}truncate ON @; DROP TRIGGER {prefix}truncate ON @_all; TRUNCATE @"):
+            self.sql(damage)
+            pair.eventually("status says so", lambda: "takes other writes" in self.daemon.run("status").stdout)
+            self.mode("fastpath", "--take-over")
+            self.assertEqual(self.sql("SELECT string_agg(id || '=' || n, ' ' ORDER BY id) FROM @"), "1=1 2=2")
+            pair.eventually("the pair is healthy", lambda: self.daemon.run("status").returncode == 0)
+
     def test_a_move_demands_compared_reads_and_finds_planted_mismatches(self):
         self.begin("whole", "CREATE TABLE @ (id int PRIMARY KEY, n int); INSERT INTO @ SELECT i, 0 FROM generate_series(1, 50) i")
         self.set(1, "n", 7)

@@ -256,6 +256,17 @@ class WriteBehind(drafts.Case):
         self.daemon.do("status")
         self.daemon.do("verify", "--strict")
 
+    def test_a_discard_beside_the_daemon_lists_no_ended_draft(self):
+        self.begin("beside", more_sql="ALTER TABLE beside ADD CHECK (place > 0)")
+        for key in range(3, 9):
+            self.save(key, cursor=-1)
+        self.assertEqual(len(self.owed("--wait")), 6)
+        self.daemon.do("owed", "--discard", "beside")
+        self.drain()
+        self.projected()
+        self.assertEqual(self.daemon.run("owed", "--ended").stdout, "")
+        self.daemon.do("verify", "--strict")
+
     def test_a_running_daemon_and_an_iterator_notice_older_disks(self):
         self.begin("older")
         self.world.fastpath.do("table", "update", "older", "--stream", "keys")
