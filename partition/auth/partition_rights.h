@@ -1,6 +1,6 @@
-// Rights on the items with certain keys (cluster/manual/operate/KEYS.md "Rights by partition key").
-// Keys are compared in their encoded form, which is canonical: 1 and 1.0 have the same bytes. Pure
-// and thread-safe.
+// Rights on the items with certain keys (cluster/manual/operate/KEYS.md "Permissions by partition
+// key"). Keys are compared in their encoded form, which is canonical: 1 and 1.0 have the same
+// bytes. Pure and thread-safe.
 #pragma once
 
 #include <string>

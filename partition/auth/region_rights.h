@@ -1,5 +1,5 @@
-// The rules for requests that let items leave their cluster (cluster/manual/operate/KEYS.md "Rights
-// that move items"). Pure and thread-safe.
+// The rules for requests that let items leave their cluster (cluster/manual/operate/KEYS.md
+// "Permissions that move items"). Pure and thread-safe.
 #pragma once
 
 #include <cstdint>

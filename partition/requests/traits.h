@@ -56,8 +56,8 @@ struct Serving {
   void (*set_min_stamp)(api::Request&, uint64_t stamp) = nullptr;
 };
 
-// The rules for a caller's rights (cluster/manual/operate/KEYS.md "Rights"). auth::Judge applies
-// them.
+// The rules for a caller's rights (cluster/manual/operate/KEYS.md "Permissions"). auth::Judge
+// applies them.
 enum class Access : uint8_t {
   // These need a level of rights on the cluster.
   kAnyCaller,
