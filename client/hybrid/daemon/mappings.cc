@@ -174,6 +174,14 @@ absl::Status Mappings::StopForgotten() {
     if (absl::Status status = records_.Stop(name, record); !status.ok()) return status;
     left_.push_back(name);
   }
+  absl::StatusOr<Names> all = records_.ListMappings();
+  if (!all.ok()) return all.status();
+  std::erase_if(*all, [&](const std::string& name) {
+    return FastpathLeads(modes_.Of(name).mode) ||
+           std::ranges::count(entries_, name, &MappingState::name) > 0;
+  });
+  gone_ = NamesWithout(*std::move(all), left_);
+  gone_.insert(gone_.end(), left_.begin(), left_.end());
   return absl::OkStatus();
 }
 

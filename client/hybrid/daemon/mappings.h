@@ -197,6 +197,7 @@ class Mappings {
   WaitRoom& waiting_;
   Counters& counters_;
   Names left_;
+  Names gone_;  // With those that have left the file at any earlier time.
   Names absent_;
   std::stop_source absent_is_back_;
   std::stop_source closed_;

@@ -30,6 +30,11 @@ bool IsSuccessor(const MappingState& entry, const Fingerprint& now, const Mappin
   return former.fingerprint.shape == now.shape || (same_items && overlaps);
 }
 
+// Grows from one copy to the next, also across mappings.
+std::pair<uint64_t, Lsn> Recency(const MappingRecord& record) {
+  return {record.generation, std::max(record.begun, record.shape_at)};
+}
+
 }  // namespace
 
 // The stream of a quiet table would not notice that its items are gone.
@@ -111,21 +116,32 @@ absl::Status Mappings::NoteRestored(const std::string& table,
   return absl::OkStatus();
 }
 
-// A mapping that comes while one with the same items leaves is that one under another name. Returns
-// the record of that name.
+// A mapping that comes after one with the same items has left is that one under another name. If
+// that has left just now, returns its record.
 absl::StatusOr<std::optional<MappingRecord>> Mappings::NoteRenamed(const MappingState& entry) {
-  if (left_.empty() || !entry.MayBeRenamed()) return std::nullopt;
-  const auto left = records_.ReadMappings(left_);
-  if (!left.ok()) return left.status();
+  if (gone_.empty() || !entry.MayBeRenamed()) return std::nullopt;
+  const auto gone = records_.ReadMappings(gone_);
+  if (!gone.ok()) return gone.status();
   const Fingerprint now = FingerprintOf(*entry.proof(), stream_.timeline);
-  for (size_t i = 0; i < left_.size(); ++i) {
-    const std::optional<MappingRecord>& former = (*left)[i];
-    if (!former || !IsSuccessor(entry, now, *former)) continue;
-    const absl::Status noted = NoteAdoption(records_, entry.name(), {.former = left_[i]});
-    if (!noted.ok()) return noted;
-    return former;
+  // Only the latest counts, since it has adopted the items of earlier ones, or has a note of them.
+  std::optional<size_t> latest;
+  const auto rank = [&](size_t i) { return std::pair(Has(left_, gone_[i]), Recency(*(*gone)[i])); };
+  for (size_t i = 0; i < gone_.size(); ++i) {
+    const std::optional<MappingRecord>& former = (*gone)[i];
+    if (former && IsSuccessor(entry, now, *former) && (!latest || rank(i) > rank(*latest)))
+      latest = i;
   }
-  return std::nullopt;
+  if (!latest) return std::nullopt;
+  const auto [just_left, recency] = rank(*latest);
+  if (!just_left && entry.record().cause == cause::kLeft && recency < Recency(entry.record()))
+    return std::nullopt;
+  absl::StatusOr<Adoption> inherited = ReadAdoption(records_, gone_[*latest]);
+  if (!inherited.ok()) return inherited.status();
+  Names formers = NamesWithout(std::move(inherited->formers), {entry.name()});
+  formers.push_back(gone_[*latest]);
+  const absl::Status noted = NoteAdoption(records_, entry.name(), {.formers = std::move(formers)});
+  if (!noted.ok()) return noted;
+  return just_left ? (*gone)[*latest] : std::nullopt;
 }
 
 }  // namespace fastpath::hybrid

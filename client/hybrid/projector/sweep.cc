@@ -55,7 +55,7 @@ class Sweeping {
         counters_(counters),
         stop_(std::move(stop)),
         origin_(client_, rules_.name) {
-    if (!adoption.former.empty()) former_.emplace(client_, adoption.former);
+    for (const std::string& name : adoption.formers) formers_.emplace_back(client_, name);
   }
 
   const SweepTask& task() const { return task_; }
@@ -63,7 +63,7 @@ class Sweeping {
   // At the floor, an item without a fence refuses the deletion, and the others lose their fences.
   // Adopted items must take it. Then the floor stays below the deletions, and probes tell the
   // mapping's items from others.
-  bool probes() const { return adopts_ || former_; }
+  bool probes() const { return adopts_ || !formers_.empty(); }
 
   absl::Status Begin() {
     const absl::Status status = RaiseFloor(probes() ? JustBelow(position_) : position_);
@@ -182,13 +182,17 @@ class Sweeping {
                                                    const std::vector<client::Key>& keys) {
     const absl::StatusOr<std::vector<FenceFacts>> fences = origin_.Fences(keys);
     if (!fences.ok()) return fences.status();
-    const absl::StatusOr<std::vector<FenceFacts>> old = former_ ? former_->Fences(keys) : fences;
-    if (!old.ok()) return old.status();
+    std::vector<bool> renamed(keys.size());
+    for (ItemOrigin& former : formers_) {
+      const absl::StatusOr<std::vector<FenceFacts>> old = former.Fences(keys);
+      if (!old.ok()) return old.status();
+      for (size_t i = 0; i < keys.size(); ++i)
+        renamed[i] = renamed[i] || ((*old)[i].exists && (*old)[i].cut == 0);
+    }
     std::vector<client::Key> own;
     for (size_t i = 0; i < keys.size(); ++i) {
       if (!(*fences)[i].exists) {
-        const bool renamed = (*old)[i].exists && (*old)[i].cut == 0;
-        if (!renamed && !(adopts_ && LooksLikeRow(items[i]))) continue;
+        if (!renamed[i] && !(adopts_ && LooksLikeRow(items[i]))) continue;
         ++adopted_;
       }
       own.push_back(keys[i]);
@@ -214,7 +218,7 @@ class Sweeping {
   Counters& counters_;
   const std::stop_token stop_;
   ItemOrigin origin_;
-  std::optional<ItemOrigin> former_;  // Under the mapping's former name.
+  std::vector<ItemOrigin> formers_;  // Under the mapping's former names.
   uint64_t adopted_ = 0;
 };
 

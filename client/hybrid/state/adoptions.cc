@@ -19,7 +19,7 @@ absl::Status NoteAdoption(Records& records, const std::string& mapping, const Ad
   update.Set("token", client::NewToken());
   if (reasons.restored) update.Set("restored", true);
   if (reasons.asked) update.Set("asked", true);
-  if (!reasons.former.empty()) update.Set("former", reasons.former);
+  if (!reasons.formers.empty()) update.Set("formers", TextList(reasons.formers));
   const auto noted = records.client().Update(AdoptionKey(records, mapping), update).Wait();
   return noted.ok() ? absl::OkStatus() : ToStatus(noted.failure(), "note items to adopt");
 }
@@ -30,8 +30,10 @@ absl::StatusOr<Adoption> ReadAdoption(Records& records, const std::string& mappi
   if (!got.ok()) return ToStatus(got.failure(), "read the note of items to adopt");
   if (!got->item) return Adoption();
   const client::Item& note = *got->item;
-  return Adoption{TruthAt(note, "restored"), TruthAt(note, "asked"), TextAt(note, "former"),
-                  TextAt(note, "token")};
+  Adoption read{TruthAt(note, "restored"), TruthAt(note, "asked"), TextsAt(note, "formers"),
+                TextAt(note, "token")};
+  if (note.Find("former") != nullptr) read.formers.push_back(TextAt(note, "former"));
+  return read;
 }
 
 absl::Status EndAdoption(Records& records, const std::string& mapping, const Adoption& read) {
