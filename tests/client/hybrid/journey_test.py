@@ -74,7 +74,8 @@ class Journey(unittest.TestCase):
         port = free_ports(1)
         self.postgres = pair.Postgres(self.data / "postgres", port)
         self.addCleanup(self.postgres.stop)
-        self.postgres.run("CREATE TABLE cards (id int PRIMARY KEY, state text); INSERT INTO cards VALUES (1, 'active'), (2, 'active')")
+        self.postgres.run("CREATE TABLE cards (id int PRIMARY KEY, state text NOT NULL DEFAULT 'new');"
+                          "INSERT INTO cards VALUES (1, 'active'), (2, 'active')")
         self.pairs, self.ports = {}, {region: free_ports(1) for region in self.regions}
         for region in self.regions:
             daemon = self.pairs[region] = pair.Daemon(self.data / f"{region.name}.toml", self.data / f"{region.name}.log")
@@ -126,6 +127,7 @@ class Journey(unittest.TestCase):
         for name in ("east", "west"):
             for command in ("status", "check", "mode", "mode cards fastpath-only"):
                 self.assertRegex(self.shell(f"fastpath-pair {command} --config {name}.toml"), "have left PostgreSQL|cards: fastpath-only")
+        self.shell("hybrid_two_regions")
         for writer in (home, away):
             writer.await_writes()
         self.regions.cut()
