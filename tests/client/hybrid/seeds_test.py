@@ -83,7 +83,9 @@ class Seeds(seeded.Case):
             api.transact_write_items(TransactItems=[{"Put": {"TableName": self.name, "Item": item}}])
 
         put("")
-        put("old")
+        self.drain()  # A put is a save, whose echo projects the row again.
+        self.wait()
+        self.table.update_item(Key={"id": 1}, UpdateExpression="SET title = :old", ExpressionAttributeValues={":old": "old"})
         with self.assertRaises(api.exceptions.TransactionCanceledException) as refused:
             put("")
         self.daemon.end()
