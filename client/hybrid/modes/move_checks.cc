@@ -113,9 +113,9 @@ absl::Status CheckOnlyEntity(ModeSession& session, const EntityTable& table) {
   return absl::OkStatus();
 }
 
-using Losses = std::map<std::string, std::string>;  // What each name stands for.
+using Losses = std::map<std::string, std::string>;  // Each name has a description.
 
-// `init` writes `leave` for such columns, so that is nobody's choice.
+// A secret in `leave` counts as a loss too, because `init` wrote that line, and not the user.
 absl::StatusOr<Losses> LossesOf(Postgres& postgres, const EntityTable& table, Mode next) {
   Losses losses;
   Names key;

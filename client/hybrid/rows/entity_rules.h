@@ -1,4 +1,4 @@
-// What PostgreSQL does to a saved row, as far as a repository can do the same to an item. Before an
+// PostgreSQL's rules for a saved row, as far as a repository can apply them to an item. Before an
 // entity leaves PostgreSQL, its table in Fastpath gets the rules, as an encoded item. Never-change:
 //
 //   {defaults: M, required: L of S, computed: L of S, expiry: S, expiry_ms: BOOL, expiry_like: S}

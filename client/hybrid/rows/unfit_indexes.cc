@@ -12,7 +12,7 @@ model::Type ValueTypeOf(api::KeyType type) {
   return type == api::B ? model::Type::kBinary : model::Type::kString;
 }
 
-// What the index needs of the attribute, if its column cannot give that. The modifier of pgvector's
+// Describes the index's need if the attribute's column cannot meet it. The modifier of pgvector's
 // types is their number of dimensions.
 std::string UnmetNeed(const api::Index& index, const BoundMapping::BoundAttribute& attribute,
                       const Column& column) {
